@@ -85,14 +85,14 @@ func (c *Cluster) WatchNodes(ctx context.Context, fn func([]NodeInfo)) error {
 const progressEvery = time.Second
 
 // WatchPeers is WatchNodes for a node of the shard. Every busy node updates its registration each second, so changes
-// in Applied and Placement of other shards' nodes are merged. They may be late by the watch's audit interval.
+// in Applied, Memory and Placement of other shards' nodes are merged. They may be late by the watch's audit interval.
 func (s *Shard) WatchPeers(ctx context.Context, fn func([]NodeInfo)) error {
 	home, err := s.connect(ctx)
 	if err != nil {
 		return err
 	}
 	return s.watchNodes(ctx, home.name, fn, func(was, is NodeInfo) bool {
-		was.Applied, was.Placement, was.Updated = is.Applied, is.Placement, is.Updated
+		was.Applied, was.Memory, was.Placement, was.Updated = is.Applied, is.Memory, is.Placement, is.Updated
 		return is.Shard != s.id && was == is
 	})
 }

@@ -118,6 +118,7 @@ type NodeInfo struct {
 	SlowScript  NodeScript     `json:"slow_script,omitzero"`
 	Upgrade     NodeUpgrade    `json:"upgrade,omitzero"`
 	Repair      NodeRepair     `json:"repair,omitzero"`
+	Memory      NodeMemory     `json:"memory,omitzero"`
 	// LogRetention and LogRetentionSize are its settings of those names; "": of a version without them.
 	LogRetention     string `json:"log_retention,omitempty"`
 	LogRetentionSize int64  `json:"log_retention_size,omitempty"`
@@ -132,6 +133,13 @@ type NodeInfo struct {
 	SnapshotError string    `json:"snapshot_error,omitempty"`
 	Started       time.Time `json:"started"`
 	Updated       time.Time `json:"updated"` // when this was said
+}
+
+// NodeMemory is what decides whether a node evicts keys as primary. It is zero for older versions.
+type NodeMemory struct {
+	Max    int64  `json:"max,omitempty"` // maxmemory; 0: no limit
+	Used   int64  `json:"used,omitempty"`
+	Policy string `json:"policy,omitempty"`
 }
 
 // NodeScript is a script or function that has blocked a node for a long time; zero: there is none.
@@ -165,6 +173,8 @@ type NodeEncryption struct {
 	Writes    uint32 `json:"writes,omitempty"`     // generation of the one that it encrypts with, as primary
 	Snapshots bool   `json:"snapshots,omitempty"`  // the shard's snapshots are to be encrypted, too
 	Waits     string `json:"waits,omitempty"`      // what keeps it from a newer data key, or the first
+	// MasterKeys names all that it unwraps with, separated by spaces. Older versions omit it.
+	MasterKeys string `json:"master_keys,omitempty"`
 }
 
 // NodePlacement is a node's distance to etcd's leader, and what follows from it. It is zero for older versions.

@@ -30,6 +30,7 @@ const (
 
 // encryption is a node's data keys, and what it knows of their use.
 type encryption struct {
+	master *masterkey.Keys
 	keys   *keyring.Keys
 	ring   *keyring.Ring
 	reader *keyring.Reader // of runRoles
@@ -65,7 +66,7 @@ func newEncryption(cfg *Config) (*encryption, error) {
 	}
 	keys := keyring.New(master, cfg.Store, cfg.Cluster)
 	ring := keys.Shard(cfg.Shard)
-	return &encryption{keys: keys, ring: ring, reader: ring.Reader(), roster: newRoster(cfg)}, nil
+	return &encryption{master: master, keys: keys, ring: ring, reader: ring.Reader(), roster: newRoster(cfg)}, nil
 }
 
 // used raises the floor. The roles call it, one at a time.
@@ -120,6 +121,7 @@ func (n *Node) apply(ctx context.Context, stored *wal.Entry) error {
 		if errors.Is(err, wal.ErrCorrupt) || errors.Is(err, wal.ErrNewerFormat) || final(err) && c.ring.Held().Generation == 0 {
 			return err
 		}
+		n.region.AwaitsKey(err)
 		n.log.Warn("cannot read the log without its data key, retrying", "err", err)
 		if err := pause(ctx, keysRetry); err != nil {
 			return err
@@ -196,8 +198,11 @@ func (n *Node) manageKeys(ctx context.Context, p *leadership) {
 	for wait := time.Duration(1); pause(ctx, wait) == nil; {
 		held := n.encryption.ring.Held().Generation
 		d := n.chooseKey(p)
-		var err error
+		var err, refused error
 		if d.Advance {
+			refused = n.region.mayWrapWith(ctx, n.encryption.keys.MasterKey())
+		}
+		if d.Advance && refused == nil {
 			kept, err = time.Time{}, n.encryption.ring.Advance(ctx, held)
 		}
 		if err == nil && time.Since(kept) > keysKeepEvery && n.checkDue(kept) {
@@ -205,10 +210,10 @@ func (n *Node) manageKeys(ctx context.Context, p *leadership) {
 				kept = time.Now()
 			}
 		}
-		if wait = keysLookEvery; err != nil {
+		if wait = keysLookEvery; err != nil || refused != nil {
 			wait = keysRetry
 		}
-		if why := cmp.Or(errorText(err), d.Waits); ctx.Err() == nil && p.keysWait.set(why) && (err != nil || d.Write == 0) {
+		if why := cmp.Or(errorText(err), errorText(refused), d.Waits); ctx.Err() == nil && p.keysWait.set(why) && (err != nil || d.Write == 0) {
 			n.log.Warn("encryption has not started yet", "log encrypted", d.Write > 0, "why", why)
 		}
 	}

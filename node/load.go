@@ -31,6 +31,7 @@ func (n *Node) loadData(ctx context.Context) error {
 	for {
 		err := n.loadOnce(ctx)
 		if err == nil || ctx.Err() != nil || final(err) && !n.region.mayCure(err) {
+			n.region.recordKeyError(ctx, err)
 			return err
 		}
 		n.log.Warn("cannot load the data yet, retrying", "err", err)

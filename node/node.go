@@ -235,6 +235,7 @@ func (n *Node) runDuties(ctx context.Context) error {
 	g.Go(func() error { return n.region.watch(gctx) })
 	g.Go(func() error { n.region.lookout.Run(gctx, func() bool { return n.Role() == RolePrimary }); return nil })
 	g.Go(func() error { return n.region.dismissClients(gctx, n.engine, n.settings) })
+	g.Go(func() error { return n.region.watchMirror(gctx) })
 	g.Go(func() error { return n.watchLevel(gctx) })
 	g.Go(func() error { return n.upgrade.watch(gctx) })
 	g.Go(func() error { return n.encryption.watchKeys(gctx, n.shard, n.log, n.roleChanged) })

@@ -85,7 +85,7 @@ func (n *Node) register(ctx context.Context) error {
 			n.letClientsGo() // other nodes take them from one that is registered
 			return ctx.Err()
 		}
-		if now := n.registration(); n.offLog.Load() || now.Dropped != said.Dropped || now.ObjectStorage != said.ObjectStorage || now.Role != said.Role || now.Repair != said.Repair || now.Upgrade != said.Upgrade || now.Indexing != said.Indexing || now.Applied != said.Applied || now.Snapshotting != said.Snapshotting || now.SnapshotError != said.SnapshotError || now.SlowReplayFrom != said.SlowReplayFrom || now.UnreadUsers != said.UnreadUsers || now.Encryption != said.Encryption || now.LogRetention != said.LogRetention || n.placementChanged(said.Placement, now.Placement) || now.Cluster != said.Cluster || now.SlowScript != said.SlowScript {
+		if now := n.registration(); n.offLog.Load() || now.Dropped != said.Dropped || now.ObjectStorage != said.ObjectStorage || now.Role != said.Role || now.Repair != said.Repair || now.Upgrade != said.Upgrade || now.Indexing != said.Indexing || now.Applied != said.Applied || now.Snapshotting != said.Snapshotting || now.SnapshotError != said.SnapshotError || now.SlowReplayFrom != said.SlowReplayFrom || now.UnreadUsers != said.UnreadUsers || now.Encryption != said.Encryption || now.LogRetention != said.LogRetention || n.placementChanged(said.Placement, now.Placement) || now.Cluster != said.Cluster || now.SlowScript != said.SlowScript || now.Memory != said.Memory {
 			reg.Update(now)
 			said = now
 		}
@@ -104,6 +104,7 @@ func (n *Node) placementChanged(was, is etcdfence.NodePlacement) bool {
 // registration adds to describe what needs the engine's lock.
 func (n *Node) registration() etcdfence.NodeInfo {
 	info := n.describe()
+	info.Memory, info.Encryption.MasterKeys = describeMemory(n.engine), strings.Join(n.encryption.master.Available(), " ")
 	info.Repair = n.repair.Describe()
 	info.Upgrade = n.upgrade.describe(n.engine.Level())
 	info.Upgrade.Waiting = levelHeldBy(n)

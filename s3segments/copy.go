@@ -29,6 +29,9 @@ func (s *Shard) Fetch(ctx context.Context, info SegmentInfo, after wal.Position)
 	return v, err
 }
 
+// Key is the segment's key in its cluster's folder.
+func (v *Verified) Key() string { return v.info.Key }
+
 // CopyTo stores the segment under the same key in another bucket, unless that has its entries there. Error: ErrDiverged.
 func (v *Verified) CopyTo(ctx context.Context, to *Store) error {
 	err := to.Put(ctx, v.info.Key, v.body, PutOptions{IfNoneMatch: true, Metadata: v.metadata(v.body)})

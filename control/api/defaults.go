@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/redoubtdb/redoubt/control/reconcile"
@@ -60,6 +61,11 @@ func (a *API) giveDefaults(r *request, c *spec.Cluster) error {
 	}
 	if !r.given.has(spec.FieldEncryptSnapshots) && !r.omitsFalse() {
 		open = append(open, spec.FieldEncryptSnapshots)
+	}
+	for _, field := range []string{spec.FieldNodeMemory, spec.FieldClusterMode} {
+		if slices.Contains(c.Inherit, field) {
+			open = append(open, field)
+		}
 	}
 	if c.Inherit = nil; c.Standby { // its source is known once the mirror has arrived
 		c.Inherit = open

@@ -938,7 +938,7 @@ components:
         kms_key_arn: {type: string, description: "Master key for encrypting the log: the ARN of an AWS KMS key (not an alias), or `file:PATH` of a key file on every host and control plane. It can be added or changed later, but not removed. Unchanged if omitted; a new cluster defaults to the control plane's `--default-kms-key-arn`"}
         encrypt_snapshots: {type: boolean, description: "Also encrypt snapshots with that key; they are then no longer plain RDB files. A new cluster with a key defaults to its source's value, or else to true from `defaults_version` 2. With version 1, PUT leaves it unchanged only if `kms_key_arn` is omitted too. From older providers and command lines, known by their `User-Agent`, an omission means false"}
         defaults_version: {type: integer, minimum: 1, maximum: 2, description: "Absent means 1. Version 2 sets aside up to 100 MiB of `node_memory` for the program, and turns on `follow-etcd-leader` for a standalone cluster whose hosts have a core for it. A new cluster defaults to its source's version, or else to the control plane's `--defaults-version`. Unchanged if omitted. A change restarts the nodes one at a time, and gets 409 while an older control plane runs"}
-        inherit: {type: array, items: {type: string}, description: "The fields that a standby takes from the primary region when it is created. Ignored in requests"}
+        inherit: {type: array, items: {type: string}, description: "The fields that a standby takes from the primary region when it is created. That request may list `node_memory`, which is then only raised, and `cluster_mode`"}
         restarted_at: {type: string, description: "Set it to the current time (RFC 3339) for a rolling restart, as `redoubt cluster restart` does. Unchanged if omitted."}
         ca_generation: {type: integer, minimum: 0, default: 0, description: "Increase it to rotate the cluster's certificate authority, as `redoubt cluster rotate-ca` does. It cannot decrease. Unchanged if omitted"}
         mirror_store: {type: string, description: "The other region's store, by its name in the control plane's `--mirror-store`. `none` stops the mirror. Unchanged if omitted. A change needs a token without a scope, and is rejected while the cluster is paired"}
@@ -997,6 +997,12 @@ components:
         cancelled: {type: string, description: "In the primary region: why the last switchover was cancelled"}
         peer_phase: {type: string}
         peer_problem: {type: string, description: "Why the other region's bucket cannot be read"}
+        findings: {type: array, items: {$ref: "#/components/schemas/StandbyFinding"}}
+    StandbyFinding:
+      type: object
+      properties:
+        severity: {type: string, enum: [unfit, unknown, warning], description: "`unfit` refuses a switchover"}
+        message: {type: string}
     ChangeRegion:
       type: object
       required: [generation]
@@ -1008,9 +1014,11 @@ components:
       properties:
         generation: {type: integer, minimum: 1, description: "The generation of the preview"}
         allow_data_loss: {type: boolean, description: "Must be true"}
+        allow_key_loss: {type: boolean, description: "Also accept that a standby with too little memory evicts keys"}
     PromotionPreview:
       type: object
       properties:
+        findings: {type: array, items: {$ref: "#/components/schemas/StandbyFinding"}}
         generation: {type: integer}
         heartbeat: {$ref: "#/components/schemas/Time", description: "When the primary region last reported"}
         complete_until: {$ref: "#/components/schemas/Time", description: "The standby has every write that was acknowledged before this time"}

@@ -104,7 +104,7 @@ func TestOpenAPIFields(t *testing.T) {
 		"Restore": reflect.TypeFor[wire.Restore](), "RestoreProgress": reflect.TypeFor[wire.RestoreProgress](),
 		"RegionStatus": reflect.TypeFor[spec.RegionStatus](), "Region": reflect.TypeFor[wire.Region](), "RegionPair": reflect.TypeFor[wire.RegionPair](),
 		"ChangeRegion": reflect.TypeFor[wire.ChangeRegion](), "Promote": reflect.TypeFor[wire.Promote](),
-		"PromotionPreview": reflect.TypeFor[wire.PromotionPreview](), "ShardReach": reflect.TypeFor[wire.ShardReach](),
+		"StandbyFinding": reflect.TypeFor[wire.StandbyFinding](), "PromotionPreview": reflect.TypeFor[wire.PromotionPreview](), "ShardReach": reflect.TypeFor[wire.ShardReach](),
 		"CreatedToken": reflect.TypeFor[wire.CreatedToken](), "Problem": reflect.TypeFor[wire.Problem](), "FieldProblem": reflect.TypeFor[spec.Problem](),
 	}
 	for name, s := range d.Components.Schemas {

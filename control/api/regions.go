@@ -31,11 +31,17 @@ type regionRequest struct {
 }
 
 var (
-	switchover       = regionRequest{(*region.Region).Switchover, "SwitchoverRequested", "a switchover"}
-	cancelSwitchover = regionRequest{(*region.Region).Cancel, "SwitchoverCancelRequested", "cancellation of the switchover"}
-	detach           = regionRequest{(*region.Region).Detach, "DetachRequested", "the end of the pair"}
-	promotion        = regionRequest{(*region.Region).Promote, "PromotionRequested", "a promotion that may lose data"}
+	switchover        = regionRequest{(*region.Region).Switchover, "SwitchoverRequested", "a switchover"}
+	cancelSwitchover  = regionRequest{(*region.Region).Cancel, "SwitchoverCancelRequested", "cancellation of the switchover"}
+	detach            = regionRequest{(*region.Region).Detach, "DetachRequested", "the end of the pair"}
+	promotion         = regionRequest{(*region.Region).Promote, "PromotionRequested", "a promotion that may lose data"}
+	evictingPromotion = regionRequest{promoteAndEvict, "PromotionRequested", "a promotion that may lose data and evict keys"}
 )
+
+func promoteAndEvict(r *region.Region, ctx context.Context, o region.Options) (*region.Status, error) {
+	o.AllowKeyLoss = true
+	return r.Promote(ctx, o)
+}
 
 type regionHandler func(r *request, c *spec.Cluster, body fields) (any, error)
 
@@ -106,6 +112,9 @@ func (a *API) promote(r *request, c *spec.Cluster, body fields) (any, error) {
 		return nil, spec.Problems{{Path: "allow_data_loss", Message: "must be true: a promotion loses the writes that were not mirrored. A switchover loses none"}}
 	}
 	r.changes(nil, in)
+	if in.AllowKeyLoss {
+		return a.requestRegion(r.Context(), r.by(), c, evictingPromotion, in.Generation)
+	}
 	return a.requestRegion(r.Context(), r.by(), c, promotion, in.Generation)
 }
 

@@ -17,6 +17,9 @@ const (
 const (
 	FieldDefaultsVersion  = "defaults_version"
 	FieldEncryptSnapshots = "encrypt_snapshots"
+	// A standby inherits these only if its request lists them.
+	FieldNodeMemory  = "node_memory"
+	FieldClusterMode = "cluster_mode"
 )
 
 const (

@@ -66,7 +66,7 @@ type Cluster struct {
 	UpgradePolicy string `json:"upgrade_policy,omitempty"`
 	// DefaultsVersion selects the defaults. A stored 0 is DefaultsV1; in a request, 0 leaves the choice to the API.
 	DefaultsVersion int `json:"defaults_version,omitempty"`
-	// Inherit lists the fields that a standby takes from the primary region when it is created. The API sets it.
+	// Inherit lists the fields that a standby takes from the primary region when it is created. The API completes it.
 	Inherit []string `json:"inherit,omitempty"`
 }
 

@@ -27,6 +27,14 @@ type RegionPair struct {
 	Cancelled   string `json:"cancelled,omitempty"` // why the last switchover was
 	PeerPhase   string `json:"peer_phase,omitempty"`
 	PeerProblem string `json:"peer_problem,omitempty"`
+	// Findings say why the standby may be unable to take over.
+	Findings []StandbyFinding `json:"findings,omitempty"`
+}
+
+// StandbyFinding is one result of comparing a standby with its source.
+type StandbyFinding struct {
+	Severity string `json:"severity"` // unfit, unknown or warning
+	Message  string `json:"message"`
 }
 
 // ChangeRegion requests a switchover, its cancellation, or the end of a pair.
@@ -39,11 +47,14 @@ type ChangeRegion struct {
 type Promote struct {
 	Generation    uint64 `json:"generation"`
 	AllowDataLoss bool   `json:"allow_data_loss"`
+	AllowKeyLoss  bool   `json:"allow_key_loss,omitempty"`
 }
 
 // PromotionPreview says how far a standby's data reaches.
 type PromotionPreview struct {
 	Generation uint64 `json:"generation"`
+	// Findings do not prevent the promotion, except that evictions need AllowKeyLoss.
+	Findings []StandbyFinding `json:"findings,omitempty"`
 	// Heartbeat is when the primary region last reported.
 	Heartbeat time.Time `json:"heartbeat,omitzero"`
 	// CompleteUntil is a time before which every acknowledged write is here.

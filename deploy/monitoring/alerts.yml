@@ -558,6 +558,16 @@ groups:
             The standby serves stale data. `standby_error` in the node's INFO gives the reason.
           runbook: docs/operating/monitoring.md#redoubtstandbystalled
 
+      - alert: RedoubtStandbyUnfit
+        expr: max by (namespace, cluster) (redoubt_standby_unfit) == 1
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "The standby of {{ $labels.cluster }} cannot take over, or cannot be checked"
+          description: >-
+            `redoubt standby status` gives the reason and the remedy.
+          runbook: docs/operating/monitoring.md#redoubtstandbyunfit
+
       - alert: RedoubtHotSlot
         expr: |
           max by (namespace, cluster, shard) (

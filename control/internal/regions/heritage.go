@@ -7,13 +7,12 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/redoubtdb/redoubt/control/spec"
 	"github.com/redoubtdb/redoubt/control/store"
 	"github.com/redoubtdb/redoubt/internal/base/backoff"
 	"github.com/redoubtdb/redoubt/internal/storage/region/mirror"
 )
 
-// heritageKey holds a spec.Heritage in the catalog's Extra. A catalog with settings and without it has the zero value.
+// heritageKey holds sourceDefaults in the catalog's Extra. A catalog with settings and without it has the zero value.
 const heritageKey = "heritage"
 
 // heritageTimeout bounds the read from etcd.
@@ -24,10 +23,10 @@ func (s *Service) heritage(ctx context.Context, cluster string) (map[string]stri
 	ctx, cancel := context.WithTimeout(ctx, heritageTimeout)
 	defer cancel()
 	c, err := s.Store.Clusters.Get(ctx, cluster)
-	if err != nil || c.Spec.Heritage() == (spec.Heritage{}) {
+	if err != nil {
 		return nil, err
 	}
-	b, err := json.Marshal(c.Spec.Heritage())
+	b, err := json.Marshal(defaultsOf(&c.Spec))
 	return map[string]string{heritageKey: string(b)}, err
 }
 
@@ -43,7 +42,7 @@ func (s *Service) inherit(ctx context.Context, cluster string) error {
 			return err
 		}
 		next := now.Spec
-		if next.Take(h, next.Inherit); next.Heritage() == now.Spec.Heritage() {
+		if h.applyTo(&next); defaultsOf(&next) == defaultsOf(&now.Spec) {
 			return nil
 		}
 		_, err = s.Store.Clusters.Update(ctx, "the control plane", cluster, now.Version, next)
@@ -54,7 +53,7 @@ func (s *Service) inherit(ctx context.Context, cluster string) error {
 }
 
 // awaitHeritage waits until the mirror in this region's bucket has the cluster's settings.
-func (s *Service) awaitHeritage(ctx context.Context, cluster string) (h spec.Heritage, err error) {
+func (s *Service) awaitHeritage(ctx context.Context, cluster string) (h sourceDefaults, err error) {
 	own, err := s.open(ctx, s.Own, cluster)
 	if err != nil {
 		return h, err

@@ -9,6 +9,7 @@ import (
 	"github.com/redoubtdb/redoubt/control/wire"
 	"github.com/redoubtdb/redoubt/internal/app/region"
 	"github.com/redoubtdb/redoubt/internal/storage/region/pairing"
+	"github.com/redoubtdb/redoubt/internal/storage/region/pairing/fitness"
 )
 
 // Step is a method of region.Region that changes the pair.
@@ -46,7 +47,7 @@ func (s *Service) pair(ctx context.Context, c *spec.Cluster, call func(*region.R
 	p := &wire.RegionPair{
 		Region:  wire.Region{Role: roleName(st.Role), Generation: st.Generation, Phase: string(st.Phase)},
 		Settled: st.Settled, Decided: st.Phase == pairing.Released || st.Phase == pairing.Promoting || st.Phase == pairing.TakingOver,
-		Activity: st.Waiting, Cancelled: st.Cancelled, PeerPhase: string(st.PeerPhase), PeerProblem: st.PeerError,
+		Activity: st.Waiting, Cancelled: st.Cancelled, PeerPhase: string(st.PeerPhase), PeerProblem: st.PeerError, Findings: findingsOf(st.Findings),
 	}
 	if st.Phase == pairing.Following && slices.Contains([]pairing.Phase{pairing.Requested, pairing.Switching, pairing.Released, pairing.TakingOver}, st.PeerPhase) {
 		p.Settled = false // the next step is the other region's
@@ -64,8 +65,16 @@ func (s *Service) PreviewPromotion(ctx context.Context, c *spec.Cluster) (*wire.
 		return nil, Failure{err}
 	}
 	p := &wire.PromotionPreview{Generation: plan.Generation, Heartbeat: plan.Heartbeat, CompleteUntil: plan.CompleteUntil, Shards: []wire.ShardReach{}}
+	p.Findings = findingsOf(plan.Findings)
 	for _, reach := range plan.Shards {
 		p.Shards = append(p.Shards, wire.ShardReach{Shard: reach.Shard, Seq: reach.Seq, Time: reach.Time})
 	}
 	return p, nil
+}
+
+func findingsOf(found fitness.Findings) (all []wire.StandbyFinding) {
+	for _, f := range found {
+		all = append(all, wire.StandbyFinding{Severity: string(f.Severity), Message: f.Message})
+	}
+	return all
 }

@@ -433,6 +433,18 @@ tests:
         eval_time: 30m
         exp_samples: [{labels: '{cluster="bad"}', value: 1}]
 
+  - name: StandbyUnfit
+    interval: 1m
+    input_series:
+      - {series: 'redoubt_standby_unfit{job="redoubt",cluster="bad"}', values: 1x90}
+      - {series: 'redoubt_standby_unfit{job="redoubt",cluster="good"}', values: 0x90}
+    promql_expr_test:
+      - expr: group by (cluster) (ALERTS{alertname="RedoubtStandbyUnfit",alertstate="firing"})
+        eval_time: 4m
+      - expr: group by (cluster) (ALERTS{alertname="RedoubtStandbyUnfit",alertstate="firing"})
+        eval_time: 30m
+        exp_samples: [{labels: '{cluster="bad"}', value: 1}]
+
   - name: AuditEventsDropped
     interval: 1m
     input_series:

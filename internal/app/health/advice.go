@@ -50,6 +50,7 @@ var remedies = map[string]struct {
 	condition.MirrorFailing:       {doctor.AreaStore, "Check the other region, and the access to its bucket. `redoubt standby status` shows the mirror, which continues by itself."},
 	condition.MirrorLagging:       {doctor.AreaStore, "Check the network to the other region's bucket. `redoubt standby status` shows the lag."},
 	condition.StandbyStalled:      {doctor.AreaStore, "Fix the error. The standby then continues by itself."},
+	condition.StandbyUnfit:        {doctor.AreaStore, "Fix that before you need the standby. `redoubt standby status` shows all findings."},
 	condition.BucketUnreachable:   {doctor.AreaStore, "Do not restart nodes. Check the network, the bucket's policy and the access keys. To replace the keys, run `redoubt server set --access-keys FILE`."},
 	condition.CertificateExpiring: {doctor.AreaCertificates, "The control plane renews it. Check the clocks, and `redoubt event ls --resource clusters/{cluster}`."},
 	condition.ReportMissing:       {doctor.AreaNodes, "If that lasts, check the load of the machines and the network between them."},

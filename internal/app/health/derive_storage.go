@@ -8,6 +8,7 @@ import (
 
 	"github.com/redoubtdb/redoubt/control/spec"
 	"github.com/redoubtdb/redoubt/internal/app/doctor"
+	"github.com/redoubtdb/redoubt/internal/storage/region/pairing/fitness"
 	"github.com/redoubtdb/redoubt/internal/telemetry/condition"
 )
 
@@ -42,7 +43,16 @@ func (s subject) checkBackups(c Cluster) {
 	}
 }
 
+func (s subject) checkStandby(c Cluster) {
+	if why := c.Standby.Summary(fitness.Unfit); why != "" {
+		s.add(condition.StandbyUnfit, warning, "the standby cannot take over: %s", why)
+	} else if why := c.Standby.Summary(fitness.Unknown); why != "" {
+		s.advise(condition.ReportMissing, unknown, why, remedies[condition.StandbyUnfit].advice)
+	}
+}
+
 func (s subject) checkMirrors(c Cluster) {
+	s.in("standby").checkStandby(c)
 	if c.Spec.Mirrored() && len(c.Mirrors) == 0 {
 		s.in("mirror").advise(condition.ReportMissing, unknown, "the mirror has not reported", remedies[condition.MirrorFailing].advice)
 	}

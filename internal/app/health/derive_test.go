@@ -17,6 +17,7 @@ import (
 	"github.com/redoubtdb/redoubt/internal/app/doctor"
 	"github.com/redoubtdb/redoubt/internal/storage/damage"
 	"github.com/redoubtdb/redoubt/internal/storage/region/mirror"
+	"github.com/redoubtdb/redoubt/internal/storage/region/pairing/fitness"
 	"github.com/redoubtdb/redoubt/internal/storage/scrub"
 	"github.com/redoubtdb/redoubt/internal/telemetry/condition"
 	"github.com/redoubtdb/redoubt/internal/telemetry/insight"
@@ -128,6 +129,8 @@ func TestDerive(t *testing.T) {
 		{"silent mirror", "warning MirrorFailing shop", func(f *fixture) { f.cluster.Mirrors[0].Reported = now.Add(-time.Minute) }},
 		{"failing mirror", "critical MirrorFailing shop", func(f *fixture) { f.cluster.Mirrors[0].Error = "x" }},
 		{"slow mirror", "warning MirrorLagging shop", func(f *fixture) { f.cluster.Mirrors[0].AsOf = now.Add(-time.Minute) }},
+		{"unfit standby", "warning StandbyUnfit shop", func(f *fixture) { f.cluster.Standby = fitness.Findings{{Severity: fitness.Unfit, Message: "x"}} }},
+		{"unchecked standby", "unknown ReportMissing shop", func(f *fixture) { f.cluster.Standby = fitness.Findings{{Severity: fitness.Unknown, Message: "x"}} }},
 		{"stalled standby", "warning StandbyStalled shop", func(f *fixture) { f.primary.Vitals.StandbyError = "x" }},
 		{"not renewed", "warning CertificateExpiring shop", func(f *fixture) { f.cluster.Certificates[0].All[0].Until = now.Add(day) }},
 	} {

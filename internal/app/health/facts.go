@@ -17,6 +17,7 @@ import (
 	"github.com/redoubtdb/redoubt/internal/app/admin"
 	"github.com/redoubtdb/redoubt/internal/app/doctor"
 	"github.com/redoubtdb/redoubt/internal/storage/region/mirror"
+	"github.com/redoubtdb/redoubt/internal/storage/region/pairing/fitness"
 	"github.com/redoubtdb/redoubt/internal/storage/scrub"
 	"github.com/redoubtdb/redoubt/node/observer"
 )
@@ -91,6 +92,7 @@ type Cluster struct {
 	Nodes   []Node
 	Scrubs  map[int]scrub.Status
 	Mirrors []mirror.Status
+	Standby fitness.Findings
 }
 
 // ShouldServe reports whether the cluster has been created, and is not being deleted.

@@ -18,6 +18,7 @@ import (
 	"github.com/redoubtdb/redoubt/internal/crypto/pki"
 	"github.com/redoubtdb/redoubt/internal/storage/clusterlog"
 	"github.com/redoubtdb/redoubt/internal/storage/region/mirror"
+	"github.com/redoubtdb/redoubt/internal/storage/region/pairing/pairstore"
 	"github.com/redoubtdb/redoubt/internal/storage/scrub"
 	"github.com/redoubtdb/redoubt/node/observer"
 )
@@ -147,6 +148,9 @@ func (c *Cluster) readLive(ctx context.Context, etcd *clientv3.Client, o *observ
 		return err
 	}
 	if c.Mirrors, err = mirror.Statuses(ctx, etcd, c.Spec.Name); err != nil {
+		return err
+	}
+	if c.Standby, err = pairstore.Findings(ctx, etcd, c.Spec.Name); err != nil {
 		return err
 	}
 	c.Live, c.Scrubs = live, scrubs.Shards

@@ -60,6 +60,9 @@ func (r *Region) pair(ctx context.Context, v pairing.View) error {
 	if err := r.checkSides(ctx, v); err != nil {
 		return err
 	}
+	if err := r.checkPairing(ctx); err != nil {
+		return err
+	}
 	side := func(record *pairing.Record, store *s3segments.Store) pairing.Side {
 		return pairing.Side{Record: record, NewID: strings.ToLower(rand.Text()[:16]), Store: store.URL("")}
 	}

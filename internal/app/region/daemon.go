@@ -37,6 +37,7 @@ type daemon struct {
 	// The rest belongs to the driving loop.
 	numbers [2]uint64 // of both records
 	changed time.Time // when they did
+	vetted  time.Time // see vet
 	duty    duty
 	stop    func() // ends the duty's goroutine
 	copier  *mirror.Copier
@@ -75,6 +76,14 @@ func (r *Region) Run(ctx context.Context) error {
 		f := finalizer{Region: r}
 		newLoop(log, "cannot agree on the format level with the other region").run(ctx, func() (time.Duration, error) { return levelPoll, f.step(ctx, d.ownSeen.Load()) })
 	})
+	loops.Go(func() {
+		p := reporter{Region: r}
+		newLoop(log, "cannot publish this region's report").run(ctx, func() (time.Duration, error) { return reportPoll, p.step(ctx) })
+	})
+	loops.Go(func() {
+		f := fetcher{Region: r}
+		newLoop(log, "cannot read the other region's report").run(ctx, func() (time.Duration, error) { return recheckEvery, f.step(ctx) })
+	})
 	d.driving.run(ctx, func() (time.Duration, error) { return d.drive(ctx) })
 	d.stop()
 	loops.Wait()
@@ -110,7 +119,11 @@ func (d *daemon) drive(ctx context.Context) (time.Duration, error) {
 	if seen != nil && number(o.Own) >= number(seen.record) {
 		d.assign(ctx, o)
 	}
-	pause, steps := d.pace(o), pairing.Next(o.View).Steps
+	pause := d.pace(o)
+	if err := d.vet(ctx, o); err != nil {
+		return etcdPoll, err
+	}
+	steps := pairing.Next(o.View).Steps
 	flush := func(ctx context.Context) error { return d.flush(ctx, o) }
 	switch err := (round{d.Region, o, flush, func(string) {}}).run(ctx, steps); {
 	case overtaken(err):
@@ -226,7 +239,7 @@ func (d *daemon) flush(ctx context.Context, o *observation) error {
 	})
 	err := d.copier.Flush(ctx)
 	if err == nil && o.Own.In(pairing.Requested) {
-		err = d.checkRepairsMirrored(ctx, o.Shards)
+		err = errors.Join(d.checkRepairsMirrored(ctx, o.Shards), d.reportNow(ctx, o.Own))
 	}
 	if err != nil && ctx.Err() != nil {
 		return errors.Join(err, errOvertaken)

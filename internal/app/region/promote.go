@@ -10,12 +10,15 @@ import (
 	"github.com/redoubtdb/redoubt/internal/storage/region/bucketfeed"
 	"github.com/redoubtdb/redoubt/internal/storage/region/mirror"
 	"github.com/redoubtdb/redoubt/internal/storage/region/pairing"
+	"github.com/redoubtdb/redoubt/internal/storage/region/pairing/fitness"
 	"github.com/redoubtdb/redoubt/s3segments"
 )
 
 // Plan says how far a standby's data reaches. A promotion keeps at least that much.
 type Plan struct {
 	Generation uint64 `json:"generation"`
+	// Findings do not prevent the promotion, except that evictions need Options.AllowKeyLoss.
+	Findings fitness.Findings `json:"findings,omitempty"`
 	// Heartbeat is when the primary region's mirror last reported. Every write that was acknowledged before
 	// CompleteUntil is here. Both are zero if there is no report.
 	Heartbeat     time.Time `json:"heartbeat,omitzero"`
@@ -69,6 +72,11 @@ func (r *Region) plan(ctx context.Context, v pairing.View) (*Plan, error) {
 		p.Shards[i], err = r.reach(ctx, members[i])
 		return err
 	})
+	if err == nil && !v.Own.In(pairing.Promoting, pairing.TakingOver, pairing.Promoted) { // those can only continue
+		if p.Findings, err = r.promotionFindings(ctx, v.Own); err == nil {
+			err = refuseUnfit(p.Findings, fitness.PromoteAndEvict)
+		}
+	}
 	if beat != nil && filled && beat.Term+1 >= v.Own.Generation {
 		p.Heartbeat, p.CompleteUntil = beat.Reported, completeUntil(beat, p.Shards)
 	}
@@ -112,9 +120,6 @@ func (r *Region) reach(ctx context.Context, number int) (Reach, error) {
 		return Reach{}, pairing.Refuse("%s is damaged: %v. %s", c.Store.URL(damage.Key), damage.Err, fmt.Sprintf(remedy, number))
 	case err != nil:
 		return Reach{}, err
-	case end.Seq < st.Sealed.Seq:
-		return Reach{}, pairing.Refuse("shard %d is at entry %d, but this region's bucket can rebuild it only up to entry %d. %s",
-			number, st.Sealed.Seq, end.Seq, fmt.Sprintf(remedy, number))
 	case end.Seq == known.Seq && !known.Time.IsZero():
 		end = known
 	}
@@ -127,7 +132,10 @@ func (r *Region) Promote(ctx context.Context, o Options) (*Status, error) {
 	err := r.request(ctx, o, nil, func(v pairing.View) (*pairing.Record, error) {
 		next, err := pairing.Promote(v)
 		if next != nil {
-			_, err = r.plan(ctx, v)
+			var p *Plan
+			if p, err = r.plan(ctx, v); err == nil && !o.AllowKeyLoss {
+				err = refuseUnfit(p.Findings, fitness.Promote)
+			}
 		}
 		if err == nil && lacksShard(v) { // this region's etcd is new
 			if v.Own.OwnsLog() {

@@ -9,6 +9,7 @@ import (
 	"github.com/redoubtdb/redoubt/internal/base/backoff"
 	"github.com/redoubtdb/redoubt/internal/storage/region/mirror"
 	"github.com/redoubtdb/redoubt/internal/storage/region/pairing"
+	"github.com/redoubtdb/redoubt/internal/storage/region/pairing/fitness"
 	"github.com/redoubtdb/redoubt/s3segments"
 )
 
@@ -22,6 +23,10 @@ type Options struct {
 	Timeout time.Duration
 	// Progress is told what the request is doing. It may be nil.
 	Progress func(string)
+	// Warn gets the findings in spite of which a switchover is requested. It may be nil.
+	Warn func(fitness.Findings)
+	// AllowKeyLoss promotes a standby that will evict keys.
+	AllowKeyLoss bool
 }
 
 func (o Options) report(doing string) {

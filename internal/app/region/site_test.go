@@ -41,6 +41,7 @@ type site struct {
 
 	standalone bool // its nodes do not run in cluster mode
 	lookout    bool // its nodes read the other region's records
+	masterKeys []string
 
 	stopDaemon func()
 	nodes      []func() // stop them
@@ -126,6 +127,7 @@ func (s *site) startNode(shard int) {
 	if s.lookout {
 		cfg.PeerStores = append(cfg.PeerStores, s.cfg.Other)
 	}
+	cfg.EncryptionKeys = s.masterKeys
 	s.nodes = append(s.nodes, s.background(func(ctx context.Context) {
 		for err := node.ErrRestart; errors.Is(err, node.ErrRestart); s.log.Info("the node has exited", "err", err) {
 			var n *node.Node

@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/internal/storage/region/pairing"
+	"github.com/redoubtdb/redoubt/internal/storage/region/pairing/fitness"
+	"github.com/redoubtdb/redoubt/internal/storage/region/pairing/pairstore"
 )
 
 // Status describes a region and what it knows of the other one.
@@ -24,6 +26,8 @@ type Status struct {
 	// Cancelled says why the last switchover was cancelled, until the next request.
 	Cancelled string        `json:"cancelled,omitempty"`
 	Shards    []ShardStatus `json:"shards"`
+	// Findings are from the last reports of both regions.
+	Findings fitness.Findings `json:"findings,omitempty"`
 }
 
 // ShardStatus is a shard's mode and its last sealed entry.
@@ -70,6 +74,9 @@ func (r *Region) statusWith(ctx context.Context, peer *pairing.Record) (*Status,
 	}
 	for _, shard := range o.Shards {
 		s.Shards = append(s.Shards, ShardStatus{shard.Shard, shard.Mode.String(), shard.Seq})
+	}
+	if s.Findings, err = pairstore.Findings(ctx, r.cfg.Cluster.Etcd, r.cfg.Cluster.Name); err != nil {
+		return nil, err
 	}
 	return s, nil
 }

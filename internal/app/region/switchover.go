@@ -24,6 +24,9 @@ func (r *Region) Switchover(ctx context.Context, o Options) (*Status, error) {
 		if next != nil && local {
 			err = r.checkObstacle(ctx)
 		}
+		if next != nil && err == nil {
+			err = r.checkSwitchover(ctx, o)
+		}
 		return next, err
 	})
 	if err == nil && !o.NoWait {
@@ -46,18 +49,6 @@ func (r *Region) checkObstacle(ctx context.Context) error {
 		return pairing.Refuse("cannot switch over: %s", reason)
 	}
 	return err
-}
-
-// Cancel cancels a switchover that is not yet decided. In the primary region it needs neither a daemon nor the standby.
-// Errors: ErrRefused, ErrStale.
-func (r *Region) Cancel(ctx context.Context, o Options) (*Status, error) {
-	_, _, err := r.askPrimary(ctx, o, func(primary *pairing.Record, _ bool) (*pairing.Record, error) {
-		return pairing.Cancel(primary, time.Now())
-	})
-	if err != nil {
-		return nil, err
-	}
-	return r.finish(ctx, o, nil, pairing.Primary)
 }
 
 // askPrimary appends the record that decide returns to those of the region that gives up the log, which is this one

@@ -170,3 +170,13 @@ func (k *Keys) IDs() []string {
 	}
 	return ids
 }
+
+// Available is IDs, followed by the keys that were added to a file after Open.
+func (k *Keys) Available() []string {
+	if k == nil {
+		return nil
+	}
+	ids := k.IDs()
+	current, _ := Open(k.specs) // a file that is gone adds nothing
+	return append(ids, slices.DeleteFunc(current.IDs(), func(id string) bool { return slices.Contains(ids, id) })...)
+}

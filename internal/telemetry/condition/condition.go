@@ -42,6 +42,7 @@ const (
 	MirrorFailing       = "MirrorFailing"
 	MirrorLagging       = "MirrorLagging"
 	StandbyStalled      = "StandbyStalled"
+	StandbyUnfit        = "StandbyUnfit"
 )
 
 // Conditions of both.

@@ -57,6 +57,9 @@ func (c Call) changeRegion(r regionChange, generation uint64) error {
 	if _, err := r.send(c.client.Clusters, c.cmd.Context(), c.cluster, wire.ChangeRegion{Generation: cmp.Or(generation, was.Generation)}); err != nil {
 		return err
 	}
+	if r.changesRole {
+		c.warn(was.Findings)
+	}
 	now, err := c.awaitRegion(func(p *wire.RegionPair) bool {
 		// A standby cannot tell a cancelled switchover from a running one without the other bucket.
 		unsure := r.changesRole && p.Generation == was.Generation && p.Role == spec.RoleStandby && p.PeerProblem != ""
@@ -68,11 +71,14 @@ func (c Call) changeRegion(r regionChange, generation uint64) error {
 	if r.changesRole && now.Generation == was.Generation && !was.Decided {
 		return errors.New("the switchover was cancelled, and the roles are unchanged: " + cmp.Or(now.Cancelled, "the primary region shows why"))
 	}
+	if r.changesRole {
+		now.Findings = nil // the regions have yet to report in their new roles
+	}
 	return printRegion(c.cmd.OutOrStdout(), now, *c.login.JSON)
 }
 
 // Promotion holds the flags of a promotion.
-type Promotion struct{ AllowDataLoss, DryRun, Yes bool }
+type Promotion struct{ AllowDataLoss, AllowKeyLoss, DryRun, Yes bool }
 
 // Promote makes the standby the primary.
 func (c Call) Promote(o Promotion, generation uint64) error {
@@ -80,6 +86,7 @@ func (c Call) Promote(o Promotion, generation uint64) error {
 	if err != nil {
 		return err
 	}
+	c.warn(preview.Findings)
 	if o.DryRun {
 		return printPreview(c.cmd.OutOrStdout(), preview, *c.login.JSON)
 	}
@@ -94,7 +101,7 @@ func (c Call) Promote(o Promotion, generation uint64) error {
 			return err
 		}
 	}
-	if _, err := c.client.Clusters.Promote(c.cmd.Context(), c.cluster, wire.Promote{Generation: cmp.Or(generation, preview.Generation), AllowDataLoss: true}); err != nil {
+	if _, err := c.client.Clusters.Promote(c.cmd.Context(), c.cluster, wire.Promote{Generation: cmp.Or(generation, preview.Generation), AllowDataLoss: true, AllowKeyLoss: o.AllowKeyLoss}); err != nil {
 		return err
 	}
 	now, err := c.awaitRegion(func(p *wire.RegionPair) bool { return p.Role == spec.RolePrimary })
@@ -123,10 +130,24 @@ func printRegion(w io.Writer, p *wire.RegionPair, asJSON bool) error {
 	if p.LagSeconds != nil {
 		lag = fmt.Sprintf("%.1f s", *p.LagSeconds)
 	}
-	return output.Details(w, [][2]string{
+	rows := [][2]string{
 		{"role", p.Role}, {"generation", strconv.FormatUint(p.Generation, 10)}, {"phase", p.Phase}, {"activity", p.Activity}, {"cancelled", p.Cancelled},
 		{"lag", lag}, {"problem", p.Problem}, {"other region", cmp.Or(p.PeerProblem, p.PeerPhase)},
-	})
+	}
+	for _, f := range p.Findings {
+		rows = append(rows, [2]string{"fitness", f.Severity + ": " + f.Message})
+	}
+	return output.Details(w, rows)
+}
+
+// warn prints the findings about a standby, unless the output is JSON.
+func (c Call) warn(found []wire.StandbyFinding) {
+	if *c.login.JSON {
+		return
+	}
+	for _, f := range found {
+		c.cmd.PrintErrln("Warning:", printable.Line(f.Message))
+	}
 }
 
 func printPreview(w io.Writer, p *wire.PromotionPreview, asJSON bool) error {

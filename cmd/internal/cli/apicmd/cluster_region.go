@@ -59,11 +59,12 @@ func newClusterRegionPromote() *cobra.Command {
 		"Shows how far the standby's data reaches, asks for confirmation, and promotes it. Writes\nthat were not mirrored are lost. If both regions work, use a switchover instead.")
 	cmd.Example += " --allow-data-loss"
 	allow := cmd.Flags().Bool("allow-data-loss", false, "accept the loss of writes that were not mirrored")
+	evict := cmd.Flags().Bool("allow-key-loss", false, "also accept that a standby with too little memory evicts keys")
 	dryRun := cmd.Flags().Bool("dry-run", false, "only show how far the data reaches")
 	yes := cmd.Flags().Bool("yes", false, "do not ask for confirmation")
 	generation, w, a := addGenerationFlag(cmd), controlapi.AlwaysWait(cmd), controlapi.AddFlags(cmd)
 	cmd.RunE = runCall(a, w, func(c Call) error {
-		return c.Promote(Promotion{AllowDataLoss: *allow, DryRun: *dryRun, Yes: *yes}, *generation)
+		return c.Promote(Promotion{AllowDataLoss: *allow, AllowKeyLoss: *evict, DryRun: *dryRun, Yes: *yes}, *generation)
 	})
 	return cmd
 }

@@ -21,6 +21,12 @@ const starterMemory = 1 << 30
 // cluster gets a user and an ACL of its own name. report then prints the login, whose password is stored nowhere.
 func createOnServer(cmd *cobra.Command, c *apiclient.Client, in spec.Cluster) (made *wire.Resource[spec.Cluster], report func(io.Writer), err error) {
 	ctx := cmd.Context()
+	if in.Standby && in.NodeMemory == 0 {
+		in.Inherit = append(in.Inherit, spec.FieldNodeMemory)
+	}
+	if in.Standby && in.ClusterMode == "" {
+		in.Inherit = append(in.Inherit, spec.FieldClusterMode)
+	}
 	if in.NodeMemory == 0 && !cmd.Flags().Changed("node-memory") {
 		hosts, err := c.Hosts(ctx)
 		if err != nil {

@@ -16,6 +16,8 @@ import (
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/usage"
 	"github.com/redoubtdb/redoubt/internal/app/dev"
 	"github.com/redoubtdb/redoubt/internal/app/region"
+	"github.com/redoubtdb/redoubt/internal/base/printable"
+	"github.com/redoubtdb/redoubt/internal/storage/region/pairing/fitness"
 	"github.com/redoubtdb/redoubt/s3segments"
 )
 
@@ -88,6 +90,16 @@ func (c *command) request(ctx context.Context, do func(context.Context, region.O
 	defer p.Done()
 	c.options.Progress = func(doing string) { p.Set("%s", doing) }
 	return do(ctx, c.options)
+}
+
+// warn prints the findings about a standby, unless the output is JSON.
+func (c *command) warn(found fitness.Findings) {
+	if *c.asJSON {
+		return
+	}
+	for _, f := range found {
+		c.PrintErrln("Warning:", printable.Line(f.Message))
+	}
 }
 
 // print writes a result as JSON or as a sentence.

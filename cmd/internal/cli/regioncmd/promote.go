@@ -34,12 +34,13 @@ A promotion cannot be cancelled. If the command is interrupted, run it again.`,
   redoubt promote --cluster shop --allow-data-loss`,
 	})
 	allow := c.Flags().Bool("allow-data-loss", false, "accept the loss of the writes that have not reached this region")
+	c.Flags().BoolVar(&c.options.AllowKeyLoss, "allow-key-loss", false, "also accept that a standby with too little memory evicts keys")
 	dryRun := c.Flags().Bool("dry-run", false, "only show how far the data reaches")
 	yes := c.Flags().Bool("yes", false, "do not ask for confirmation on a terminal")
 	asks := func() bool { return !*yes && !*c.asJSON && output.IsTerminal(c.OutOrStdout()) }
 	c.addGenerationFlag()
 	c.managed = func(call apicmd.Call) error {
-		return call.Promote(apicmd.Promotion{AllowDataLoss: *allow, DryRun: *dryRun, Yes: !asks()}, c.options.Generation)
+		return call.Promote(apicmd.Promotion{AllowDataLoss: *allow, AllowKeyLoss: c.options.AllowKeyLoss, DryRun: *dryRun, Yes: !asks()}, c.options.Generation)
 	}
 	return c.runs(func(ctx context.Context, r *region.Region) error {
 		plan, err := r.PlanPromotion(ctx)
@@ -47,6 +48,7 @@ A promotion cannot be cancelled. If the command is interrupted, run it again.`,
 		case err != nil:
 		case !*c.asJSON:
 			err = printPlan(c.OutOrStdout(), plan, time.Now())
+			c.warn(plan.Findings)
 		case *dryRun:
 			err = output.JSON(c.OutOrStdout(), plan)
 		}

@@ -119,6 +119,9 @@ func printStatus(w io.Writer, s *region.Status) error {
 	if s.Cancelled != "" {
 		rows = append(rows, [2]string{"Last switchover", "cancelled: " + s.Cancelled})
 	}
+	for _, f := range s.Findings {
+		rows = append(rows, [2]string{"Fitness", string(f.Severity) + ": " + f.Message})
+	}
 	for _, shard := range s.Shards {
 		rows = append(rows, [2]string{fmt.Sprintf("Shard %d", shard.Shard), fmt.Sprintf("%s, sealed up to entry %d", shard.Mode, shard.Seq)})
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/usage"
 	"github.com/redoubtdb/redoubt/internal/app/region"
 	"github.com/redoubtdb/redoubt/internal/storage/region/pairing"
+	"github.com/redoubtdb/redoubt/internal/storage/region/pairing/fitness"
 )
 
 // NewSwitchover returns `redoubt switchover`.
@@ -21,6 +22,7 @@ func NewSwitchover() *cobra.Command {
 		Long: `Waits until the standby has caught up, stops writes in the primary region, copies the rest
 of the log, and lets the standby continue it. No acknowledged write is lost, and the two
 regions never both accept writes. Afterwards, point your applications at the new primary.
+It refuses a standby that "redoubt standby status" shows as unfit.
 
 The mirrors of both regions do the work, and continue if this command is interrupted.
 While a switchover is in progress, the command waits for that one. Add --if-generation
@@ -51,7 +53,10 @@ redoubt dev know it.`,
 		if *cancel {
 			do, outcome = r.Cancel, "cancelled. This region remains"
 		}
+		var found fitness.Findings
+		c.options.Warn = func(f fitness.Findings) { found = f }
 		s, err := c.request(ctx, do)
+		c.warn(found)
 		if err != nil {
 			if ctx.Err() != nil {
 				fmt.Fprintln(c.ErrOrStderr(), "The switchover may continue; see `redoubt standby status`.")

@@ -12,14 +12,16 @@ import (
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/output"
 	"github.com/redoubtdb/redoubt/internal/storage/region/mirror"
 	"github.com/redoubtdb/redoubt/internal/storage/region/pairing"
+	"github.com/redoubtdb/redoubt/internal/storage/region/pairing/fitness"
 	"github.com/redoubtdb/redoubt/internal/storage/region/pairing/pairstore"
 )
 
 // regionReport is a cluster's part in a pair of regions.
 type regionReport struct {
-	Role       pairing.Role  `json:"role"`
-	Phase      pairing.Phase `json:"phase"`
-	Generation uint64        `json:"generation"`
+	Role       pairing.Role     `json:"role"`
+	Phase      pairing.Phase    `json:"phase"`
+	Generation uint64           `json:"generation"`
+	Findings   fitness.Findings `json:"findings,omitempty"`
 }
 
 // mirrorReport is a mirror's status at the time of the command.
@@ -38,7 +40,10 @@ func (r *statusReport) addRegion(ctx context.Context, etcd clientv3.KV) error {
 		return err
 	}
 	if record.Role() != pairing.RoleNone {
-		r.Region = &regionReport{record.Role(), record.Phase, record.Generation}
+		r.Region = &regionReport{Role: record.Role(), Phase: record.Phase, Generation: record.Generation}
+		if r.Region.Findings, err = pairstore.Findings(ctx, etcd, r.Cluster); err != nil {
+			return err
+		}
 	}
 	all, err := mirror.Statuses(ctx, etcd, r.Cluster)
 	for _, s := range all {
@@ -54,6 +59,9 @@ func (r *statusReport) regionRows(now time.Time) (rows [][2]string) {
 			text += " (" + string(g.Phase) + ")"
 		}
 		rows = append(rows, [2]string{"region", fmt.Sprintf("%s, generation %d", text, g.Generation)})
+		if why := g.Findings.Summary(fitness.Unfit); why != "" {
+			rows = append(rows, [2]string{"standby", "unfit: " + why})
+		}
 	}
 	for _, m := range r.Mirrors {
 		rows = append(rows, [2]string{"mirror", describeMirror(m, now)})

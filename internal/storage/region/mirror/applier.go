@@ -58,6 +58,9 @@ func (a *Applier) try(ctx context.Context) (*Catalog, error) {
 	if err != nil || stored.Number == 0 {
 		return nil, err
 	}
+	if err := a.journal.unstage(ctx, stored); err != nil { // the copier may be gone
+		return nil, err
+	}
 	c, err := stored.decrypted(ctx, a.Local.Keys)
 	if err != nil || c.Adopted || c.Closed && !a.Final {
 		return c, err

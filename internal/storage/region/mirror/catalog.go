@@ -45,6 +45,7 @@ type Catalog struct {
 	// Copied has the creation times of the source's backups that must not be copied again.
 	Copied  map[string]time.Time `json:"copied,omitempty"`
 	Pending *object              `json:"pending,omitempty"`
+	Staged  *staged              `json:"staged,omitempty"`
 }
 
 // Content is the confidential part of a Catalog.

@@ -8,6 +8,7 @@
 //
 //	shards/<nnnn>/mirrored.json     marks the shard's folder, as owners do at the source
 //	mirror/catalog/<number>         JSON Catalog, written once; only the highest number counts
+//	mirror/staged/<id>/             objects that bridge a gap, until all of them have arrived
 //	mirror/heartbeat.json           JSON Heartbeat, overwritten
 //	mirror/profile.json             written by the bucket's own control plane; see control/internal/regions
 //	mirror/control/state/<number>   the control plane's state, apart from that of a control plane at the destination
@@ -18,8 +19,7 @@
 //
 // # Order
 //
-// Once Catalog.Filled is set, the destination can be recovered wherever the copier stops, unless it is bridging a gap
-// in which slots have moved:
+// Once Catalog.Filled is set, the destination can be recovered wherever the copier stops:
 //
 //   - A shard's log starts at a snapshot or at entry 1. Its segments are verified, and stored one after the other.
 //   - If the source has deleted the next segment, the log continues from the newest snapshot, its new base.
@@ -27,6 +27,8 @@
 //   - A shard is listed before its log is copied, and marked as removed only after that.
 //   - Shards that move slots are copied in the order in which their segments were sealed. Otherwise a source's
 //     deletion of its keys could arrive before the target has them.
+//   - If one of those shards has a gap, their whole round is staged, and one catalog commits it. Any reader that needs a
+//     consistent copy then completes it from the same bucket.
 //
 // A running Copier also scrubs the destination, and repairs each bucket from the other (package scrub).
 //

@@ -37,10 +37,13 @@ type journal struct {
 	turn   turn
 	newest Catalog   // Number 0: there is none. Its maps are never changed.
 	listed time.Time // when the listing began that showed it
+
+	unstaging turn
+	unstaged  string // the last folder whose objects were stored
 }
 
 func openJournal(store *s3segments.Store) *journal {
-	return &journal{store: store, turn: make(turn, 1)}
+	return &journal{store: store, turn: make(turn, 1), unstaging: make(turn, 1)}
 }
 
 // read returns a catalog that was the newest at most maxAge before the call.
@@ -115,7 +118,7 @@ func (j *journal) update(ctx context.Context, maxAge time.Duration, change func(
 			return err
 		}
 		next := was
-		next.Pending = nil
+		next.Pending, next.Staged = nil, nil
 		if err := change(&next); err != nil || bytes.Equal(encode(next), encode(was)) {
 			return err
 		}
@@ -124,11 +127,32 @@ func (j *journal) update(ctx context.Context, maxAge time.Duration, change func(
 				return err
 			}
 		}
+		if err := j.unstage(ctx, was); err != nil {
+			return err
+		}
 		next.Format, next.Number = catalogFormat, was.Number+1
 		if err := j.append(ctx, next); !errors.Is(err, s3segments.ErrExists) {
 			return err
 		}
 	}
+}
+
+// unstage stores the objects that a catalog has committed, once for all goroutines.
+func (j *journal) unstage(ctx context.Context, c Catalog) error {
+	if c.Staged == nil {
+		return nil
+	}
+	if err := j.unstaging.take(ctx); err != nil {
+		return err
+	}
+	defer j.unstaging.release()
+	if j.unstaged != c.Staged.Folder {
+		if err := c.Staged.store(ctx, j.store); err != nil {
+			return err
+		}
+		j.unstaged = c.Staged.Folder
+	}
+	return nil
 }
 
 // append stores a catalog. Error: s3segments.ErrExists if its number was taken.

@@ -22,6 +22,8 @@ type logCopier struct {
 	shards   map[int]*shardLog
 	finished time.Time // of the last round
 	baseTurn turn      // held while a base is copied, which several shards may share
+	stage    *stage
+	bases    map[string]*object // see copyBaseOnce; needs baseTurn
 }
 
 // reach is how far the destination's logs are known to go.
@@ -43,7 +45,7 @@ func (l *logCopier) copy(ctx context.Context) error {
 		return err
 	}
 	if !cat.Filled || time.Since(l.finished) > catalogAge { // the destination may have been emptied, or cleaned up
-		l.shards = map[int]*shardLog{}
+		l.shards, l.bases = map[int]*shardLog{}, nil
 	}
 	defer func() { l.finished = time.Now() }()
 	shards, err := l.survey(ctx)
@@ -70,6 +72,7 @@ func (l *logCopier) copy(ctx context.Context) error {
 	if err := l.copyTopology(ctx, !cat.Filled); err != nil {
 		return err
 	}
+	l.bases = nil
 	l.reached.Store(l.reach())
 	return nil
 }
@@ -131,17 +134,19 @@ func (l *logCopier) copyShards(ctx context.Context, shards []*shardLog, filled b
 		}
 	}
 	var g errgroup.Group
-	g.Go(func() error {
-		if err := each(ordered, func(s *shardLog) error { return l.plan(ctx, s, filled) }); err != nil {
-			return err
-		}
-		return l.transfer(ctx, ordered...)
-	})
+	g.Go(func() error { return l.copyOrdered(ctx, ordered, filled) })
 	err := each(independent, func(s *shardLog) error {
-		if err := l.plan(ctx, s, filled); err != nil {
+		publish := l.commit
+		if len(ordered) > 0 { // its base may be a snapshot of those shards too
+			publish = func(context.Context, *object) error {
+				s.copiedSlots = nil
+				return errors.New("its gap is bridged in the next round, together with the shards that move slots")
+			}
+		}
+		if err := l.plan(ctx, s, filled, publish); err != nil {
 			return err
 		}
-		return l.transfer(ctx, s)
+		return l.transfer(ctx, l.storeSegment, s)
 	})
 	return errors.Join(err, g.Wait())
 }

@@ -7,6 +7,9 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/redoubtdb/redoubt/internal/storage/region/pairing/fitness"
+	"github.com/redoubtdb/redoubt/internal/storage/region/pairing/pairstore"
 )
 
 // scrapeTimeout bounds a scrape's reads of etcd.
@@ -19,6 +22,8 @@ var (
 		"1 while the mirror reports an error, or has stopped reporting.", []string{"cluster", "destination"}, nil)
 	damagedDesc = prometheus.NewDesc("redoubt_mirror_scrub_damaged",
 		"Damaged or missing objects and runs of entries in the mirror that are not repaired.", []string{"cluster", "destination"}, nil)
+	unfitDesc = prometheus.NewDesc("redoubt_standby_unfit",
+		"1 while the cluster's standby cannot take over (severity unfit), or could not be checked (unknown).", []string{"cluster", "severity"}, nil)
 	overdueDesc = prometheus.NewDesc("redoubt_mirror_scrub_overdue",
 		"1 if no scrub of the mirror has finished for two intervals and an hour.", []string{"cluster", "destination"}, nil)
 )
@@ -38,6 +43,7 @@ func (*collector) Describe(ch chan<- *prometheus.Desc) {
 	ch <- failingDesc
 	ch <- damagedDesc
 	ch <- overdueDesc
+	ch <- unfitDesc
 }
 
 func (c *collector) Collect(ch chan<- prometheus.Metric) {
@@ -45,6 +51,9 @@ func (c *collector) Collect(ch chan<- prometheus.Metric) {
 	defer cancel()
 	for _, cluster := range c.clusters() {
 		all, _ := Statuses(ctx, c.etcd, cluster) // a missing series has its own alert
+		if len(all) > 0 {
+			c.collectFitness(ctx, ch, cluster)
+		}
 		seen, now := map[string]bool{}, time.Now()
 		for _, s := range all {
 			if seen[s.Destination] {
@@ -63,5 +72,19 @@ func (c *collector) Collect(ch chan<- prometheus.Metric) {
 			ch <- prometheus.MustNewConstMetric(damagedDesc, prometheus.GaugeValue, float64(len(scrubbed.Damage)), cluster, s.Destination)
 			ch <- prometheus.MustNewConstMetric(overdueDesc, prometheus.GaugeValue, overdue, cluster, s.Destination)
 		}
+	}
+}
+
+func (c *collector) collectFitness(ctx context.Context, ch chan<- prometheus.Metric, cluster string) {
+	found, err := pairstore.Findings(ctx, c.etcd, cluster)
+	if err != nil {
+		return
+	}
+	for _, severity := range []fitness.Severity{fitness.Unfit, fitness.Unknown} {
+		value := 0.0
+		if found.Summary(severity) != "" {
+			value = 1
+		}
+		ch <- prometheus.MustNewConstMetric(unfitDesc, prometheus.GaugeValue, value, cluster, string(severity))
 	}
 }

@@ -12,8 +12,11 @@ import (
 	"github.com/redoubtdb/redoubt/wal"
 )
 
+// publisher takes an object that moves the end of a shard's log: a base's manifest, or a tombstone.
+type publisher = func(context.Context, *object) error
+
 // plan copies what a shard's next segments depend on, and queues them.
-func (l *logCopier) plan(ctx context.Context, s *shardLog, filled bool) error {
+func (l *logCopier) plan(ctx context.Context, s *shardLog, filled bool, publish publisher) error {
 	s.queue = nil
 	if s.end == nil { // a recovery finds shards by their folders, and this one may get no other object
 		mark := object{Key: fmt.Sprintf("shards/%04d/mirrored.json", s.Number), Body: []byte("{}\n")}
@@ -28,7 +31,7 @@ func (l *logCopier) plan(ctx context.Context, s *shardLog, filled bool) error {
 		s.copiedKey = s.dataKey
 	}
 	if s.removed {
-		if gone, err := l.copyTombstone(ctx, s); gone || err != nil {
+		if gone, err := l.copyTombstone(ctx, s, publish); gone || err != nil {
 			return err
 		}
 	}
@@ -44,14 +47,14 @@ func (l *logCopier) plan(ctx context.Context, s *shardLog, filled bool) error {
 		return s.checkAhead(ctx)
 	}
 	if s.end.Seq == 0 && !filled {
-		if err := l.copyBase(ctx, s); err != nil {
+		if err := l.copyBase(ctx, s, publish); err != nil {
 			return err
 		}
 	}
 	if err := s.enqueue(ctx); !errors.Is(err, s3segments.ErrMissing) {
 		return err
 	}
-	if err := l.copyBase(ctx, s); err != nil {
+	if err := l.copyBase(ctx, s, publish); err != nil {
 		return err
 	}
 	if err := s.enqueue(ctx); err != nil {
@@ -93,7 +96,7 @@ func (s *shardLog) enqueue(ctx context.Context) error {
 }
 
 // copyBase moves the destination's end to the source's furthest valid snapshot, if that is further.
-func (l *logCopier) copyBase(ctx context.Context, s *shardLog) error {
+func (l *logCopier) copyBase(ctx context.Context, s *shardLog, publish publisher) error {
 	if err := l.baseTurn.take(ctx); err != nil {
 		return err
 	}
@@ -107,7 +110,7 @@ func (l *logCopier) copyBase(ctx context.Context, s *shardLog) error {
 		if err != nil || part.Position.Seq <= s.end.Seq {
 			return err
 		}
-		if err := l.copySnapshot(ctx, m, l.commit); unusable(err) {
+		if err := l.copyBaseOnce(ctx, m, publish); unusable(err) {
 			l.log.Warn("skipping a snapshot", "err", err)
 			continue
 		} else if err != nil {
@@ -124,7 +127,7 @@ func (l *logCopier) copyBase(ctx context.Context, s *shardLog) error {
 
 // copyTombstone reports whether either side has deleted a removed shard's log. The source's tombstone is not copied if
 // the destination has that log, which then stays for its own retention.
-func (l *logCopier) copyTombstone(ctx context.Context, s *shardLog) (gone bool, _ error) {
+func (l *logCopier) copyTombstone(ctx context.Context, s *shardLog, publish publisher) (gone bool, _ error) {
 	if t, err := l.repo.Tombstone(ctx, s.Number); t != nil || err != nil {
 		return true, err
 	}
@@ -139,5 +142,5 @@ func (l *logCopier) copyTombstone(ctx context.Context, s *shardLog) (gone bool, 
 	if err != nil {
 		return true, err
 	}
-	return true, l.commit(ctx, o)
+	return true, publish(ctx, o)
 }

@@ -27,6 +27,9 @@ func Recoverable(ctx context.Context, c *clusterlog.Cluster) (*Catalog, error) {
 			return nil, fmt.Errorf("%s is a mirror, and this etcd already has cluster %s: recover a mirror into an empty etcd", c.Store.URL(""), c.Name)
 		}
 	}
+	if err := cat.Staged.store(ctx, c.Store); err != nil { // even a rehearsal needs the copier's last commit whole
+		return nil, err
+	}
 	if !cat.Filled {
 		return nil, fmt.Errorf("%w: let it finish, or delete %s to recover what has arrived", ErrIncomplete, c.Store.URL(catalogPrefix))
 	}

@@ -41,6 +41,9 @@ func (d *destination) cleanUp(ctx context.Context) error {
 	if err != nil || !cat.Filled {
 		return err
 	}
+	if inUse, err := d.dropAbandonedStages(ctx); inUse || err != nil {
+		return err
+	}
 	head := func(n int) snapshot.Head { return mirroredHead{d.Source.Shard(n).Fence, d.To, n} }
 	o := snapshot.GCOptions{
 		Keep: d.Retention.Keep, Retention: d.Retention.Log, Quick: true,

@@ -16,8 +16,15 @@ import (
 // progressEvery is how often a long transfer is logged.
 const progressEvery = 10 * time.Second
 
+// segmentWriter uploads a segment to the destination, or to a stage.
+type segmentWriter func(context.Context, *s3segments.Verified) error
+
+func (l *logCopier) storeSegment(ctx context.Context, v *s3segments.Verified) error {
+	return v.CopyTo(ctx, l.To)
+}
+
 // transfer stores the queued segments of some shards one after the other. The next one is verified meanwhile.
-func (l *logCopier) transfer(ctx context.Context, shards ...*shardLog) error {
+func (l *logCopier) transfer(ctx context.Context, store segmentWriter, shards ...*shardLog) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	verified := make(chan *s3segments.Verified)
@@ -26,7 +33,7 @@ func (l *logCopier) transfer(ctx context.Context, shards ...*shardLog) error {
 		defer close(verified)
 		return fetch(ctx, shards, verified)
 	})
-	stored := l.upload(ctx, verified)
+	stored := l.upload(ctx, store, verified)
 	cancel()
 	err := cmp.Or(stored, g.Wait())
 	diverged := errors.Is(err, s3segments.ErrDiverged)
@@ -41,13 +48,13 @@ func (l *logCopier) transfer(ctx context.Context, shards ...*shardLog) error {
 	return err
 }
 
-func (l *logCopier) upload(ctx context.Context, verified <-chan *s3segments.Verified) error {
+func (l *logCopier) upload(ctx context.Context, store segmentWriter, verified <-chan *s3segments.Verified) error {
 	logged := time.Now()
 	for v := range verified {
 		if err := l.update(ctx, fenceAge, nil); err != nil {
 			return err
 		}
-		if err := v.CopyTo(ctx, l.To); err != nil {
+		if err := store(ctx, v); err != nil {
 			return err
 		}
 		if time.Since(logged) > progressEvery {

@@ -19,6 +19,7 @@
 //
 // The released record is the decision. A cancellation competes with it for the same number, and the logs then
 // continue after their ending entries. An undecided switchover is cancelled at its deadline. Clocks never affect safety.
+// A standby that is not fit (package fitness) declines instead of becoming ready, so writes never stop for it.
 //
 // # Promotion
 //

@@ -133,6 +133,8 @@ func (v View) reasonToCancel() string {
 		return v.Obstacle
 	case v.peer().In(Left) || v.peerIndependent():
 		return "the standby has left the pair"
+	case v.peerIn(Following) && v.Peer.declines(v.Own):
+		return "the standby is not fit: " + v.Peer.Declined
 	case v.Now.Before(v.Own.Deadline):
 		return ""
 	case v.Own.In(Requested):
@@ -176,6 +178,12 @@ func (v View) follow() Plan {
 		return p.record(next)
 	case own.In(Ready) && (peer == nil || peer.Number == own.Seen):
 		return wait("the primary region to decide")
+	case v.peerIn(Switching) && own.declines(peer):
+		return wait("the primary region to cancel the switchover: %s", own.Declined)
+	case v.peerIn(Switching) && v.Unfit != "":
+		next := v.next(Following)
+		next.Declined = v.Unfit
+		return p.record(next)
 	case v.peerIn(Switching) && v.Obstacle != "":
 		return wait("an operator: %s", v.Obstacle)
 	case v.peerIn(Switching):

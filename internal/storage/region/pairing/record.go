@@ -76,6 +76,10 @@ type Record struct {
 	// Deadline is when an undecided switchover is cancelled. Cancelled says why one was.
 	Deadline  time.Time `json:"deadline,omitzero"`
 	Cancelled string    `json:"cancelled,omitempty"`
+	// MayBeStopped marks a cancellation that the standby has recorded, after the logs may have been ended.
+	MayBeStopped bool `json:"may_be_stopped,omitempty"`
+	// Declined says why a standby is not fit for the switchover of the record that it has Seen.
+	Declined string `json:"declined,omitempty"`
 	// Retries counts how often a promotion has frozen its shards too early.
 	Retries int `json:"retries,omitempty"`
 
@@ -104,6 +108,9 @@ func (r *Record) Role() Role {
 	}
 	return RoleNone
 }
+
+// HasStandby reports whether one region of the pair follows the other, and no change of roles is decided.
+func (r *Record) HasStandby() bool { return r.In(Primary, Requested, Switching, Following, Ready) }
 
 // OwnsLog reports whether the region may write the log, as far as its own records show.
 func (r *Record) OwnsLog() bool { return r.Role() != RoleStandby || r.In(TakingOver) }

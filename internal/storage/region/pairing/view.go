@@ -44,6 +44,8 @@ type View struct {
 	Removed []int
 	// Obstacle says why the region cannot switch over. It is needed only while Requested, or while Following a peer that is Switching.
 	Obstacle string
+	// Unfit says why the standby must not take over. It is needed only while Asked.
+	Unfit string
 	// Unread says that the bucket, read after Shards, has entries beyond them. It is needed only while Promoting.
 	Unread bool
 	Now    time.Time
@@ -61,6 +63,13 @@ func (v View) peer() *Record {
 func (v View) peerIn(phases ...Phase) bool {
 	return v.peer().In(phases...) && v.Peer.Generation == v.Own.Generation
 }
+
+// Asked reports whether this region is a standby that has yet to answer a switchover.
+func (v View) Asked() bool {
+	return v.Own.In(Following, Ready) && v.peerIn(Switching) && !v.Own.declines(v.Peer) && (v.Own.In(Following) || v.Own.Seen != v.Peer.Number)
+}
+
+func (r *Record) declines(request *Record) bool { return r.Declined != "" && r.Seen == request.Number }
 
 // Deposed reports whether the other region has been promoted, and this one has not yet reacted.
 // A region that has left the pair stays outside it.

@@ -1,6 +1,7 @@
 package standby
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"sync"
@@ -17,8 +18,8 @@ var ErrRewound = errors.New("another region was promoted, and the shard has beco
 type Status struct {
 	Mode    etcdfence.Mode
 	Written time.Time     // of the last entry under a standby's pointer
-	Lag     time.Duration // the age of the last entry when this node of a standby applied it
-	Stalled error         // why the leader cannot follow the bucket
+	Lag     time.Duration // the span of writes that this node of a standby may lack
+	Stalled error         // why the node cannot follow the bucket
 }
 
 // Tracker holds the latest mode that a node has seen. The zero value is ready, and safe for concurrent use.
@@ -30,8 +31,9 @@ type Tracker struct {
 	changed chan struct{} // nil: no goroutine waits
 	endedAt wal.Position  // of the last entry that has ended the log
 	ending  wal.Ending
-	lag     time.Duration
+	lag     lag
 	stalled error
+	keyless error // why the next entry cannot be decrypted
 }
 
 // Observe takes a sealed pointer, unless a later one is known. Error: ErrRewound.
@@ -95,7 +97,27 @@ func (t *Tracker) Applied(e *wal.Entry) {
 		t.ending, _ = e.Ending() // a malformed one ends the log all the same
 	}
 	if t.sealed.Mode.Standby() {
-		t.lag = max(0, time.Since(time.UnixMilli(e.Time)))
+		t.lag.written, t.lag.applied = time.UnixMilli(e.Time), time.Now()
+	}
+	t.keyless = nil
+	t.timeStall()
+}
+
+// AwaitsKey records why the next entry cannot be decrypted, until one is applied.
+func (t *Tracker) AwaitsKey(why error) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if !errors.Is(why, context.Canceled) {
+		t.keyless = why
+		t.timeStall()
+	}
+}
+
+func (t *Tracker) timeStall() {
+	if t.stalled == nil && t.keyless == nil {
+		t.lag.stalled = time.Time{}
+	} else if t.lag.stalled.IsZero() {
+		t.lag.stalled = time.Now()
 	}
 }
 
@@ -111,6 +133,7 @@ func (t *Tracker) stall(why error) (was error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	was, t.stalled = t.stalled, why
+	t.timeStall()
 	return was
 }
 
@@ -131,5 +154,5 @@ func (t *Tracker) Status() Status {
 	if !t.sealed.Mode.Standby() {
 		return Status{Mode: t.sealed.Mode}
 	}
-	return Status{Mode: t.sealed.Mode, Written: t.sealed.Time, Lag: t.lag, Stalled: t.stalled}
+	return Status{Mode: t.sealed.Mode, Written: t.sealed.Time, Lag: t.lag.at(time.Now(), t.sealed.Time), Stalled: cmp.Or(t.keyless, t.stalled)}
 }

@@ -104,7 +104,7 @@ func registerShard(cfg Config, env Env, r readings) {
 	}, func() float64 { return 1 }))
 	r.counter("terms_total", "Times that this process became the primary.", env.TermsWon)
 	r.flag("standby", "1 while another region writes the shard's log.", func() bool { return !env.Region().Mode.Writes() })
-	r.gauge("standby_lag_seconds", "Age of the last entry when this node of a standby applied it.", func() float64 { return env.Region().Lag.Seconds() })
+	r.gauge("standby_lag_seconds", "Span of writes that this node of a standby may lack. It keeps growing during an outage.", func() float64 { return env.Region().Lag.Seconds() })
 	r.flag("standby_stalled", "1 while a standby's leader cannot follow its bucket.", func() bool { return env.Region().Stalled != nil })
 	r.flag("object_storage_up", "0 while requests to object storage fail.", env.StoreUp)
 	r.gauge("etcd_used_bytes", "Bytes in use in the database of etcd's fullest member; 0 on a replica.", func() float64 { return float64(env.Term().Space.InUse) })

@@ -2,6 +2,8 @@
 //
 //	S3:   <prefix>/<cluster>/pair/<number>.json   written once, never copied or deleted; number has 20 digits
 //	S3:   <prefix>/<cluster>/pair/levels/<region>/<level>   written once: the region has finalized that format level
+//	S3:   <prefix>/<cluster>/pair/report.json     the region's fitness.Report, overwritten
+//	etcd: /redoubt/<cluster>/fitness/             copies of both regions' reports; key errors of nodes that have exited
 //	etcd: /redoubt/<cluster>/pair                 a copy of the newest record
 //
 // The bucket decides. A driver publishes a record in etcd before it acts on it, so that other transactions can
