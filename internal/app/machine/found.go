@@ -155,12 +155,14 @@ func (s *setup) inherit(ctx context.Context, bucket founding.Bucket, origin foun
 		return roster.Refusef("--rebuild is for an installation that has lost all machines, but these are running: %s.\n"+
 			"Join them instead. If they have lost etcd, run `redoubt recover --all` on one of them first", strings.Join(running, ", "))
 	}
-	if origin.Mirrored {
-		s.log.Info("rebuilding the installation from its mirror")
-		return s.moveRevision(ctx, bucket, origin.Record, keys)
-	}
 	s.log.Info("watching the bucket for servers that are still running", "for", watchTime)
-	return new(livenessCheck).run(ctx, bucket, roster.Survey{}, 0)
+	if len(origin.Mirrors) == 0 {
+		return new(livenessCheck).run(ctx, bucket, roster.Survey{}, 0)
+	}
+	if err := checkMirrorsSilent(ctx, bucket, origin.Mirrors); err != nil {
+		return err
+	}
+	return s.moveRevision(ctx, bucket, origin.Record, keys)
 }
 
 // moveRevision stores a mirrored revision in this bucket, without the other bucket's encryption settings.

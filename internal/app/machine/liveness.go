@@ -10,6 +10,7 @@ import (
 	"github.com/redoubtdb/redoubt/internal/app/machine/founding"
 	"github.com/redoubtdb/redoubt/internal/app/machine/roster"
 	"github.com/redoubtdb/redoubt/internal/base/backoff"
+	"github.com/redoubtdb/redoubt/internal/storage/region/mirror"
 )
 
 // watchTime is how long heartbeats must stay unchanged before a takeover. It covers an election between two of them.
@@ -68,6 +69,35 @@ func refuseTakeover(voters []roster.Machine) error {
 	return roster.Refusef("the installation is running: its etcd has a quorum among %s, and is writing to the bucket. Nothing was changed.\n"+
 		"Repair the network to those machines. To take over from them instead, first power them off, run `systemctl stop redoubt-server`\n"+
 		"on them, or revoke their access to the bucket", strings.Join(names, ", "))
+}
+
+// checkMirrorsSilent refuses a rebuild from mirrors whose source still reports to them within watchTime.
+func checkMirrorsSilent(ctx context.Context, bucket founding.Bucket, clusters []string) error {
+	first := map[string]time.Time{}
+	for since := (time.Time{}); ; {
+		asked := time.Now()
+		for _, name := range clusters {
+			switch beat, err := mirror.ReadHeartbeat(ctx, bucket.Folder(name)); {
+			case err != nil:
+				return err
+			case beat == nil:
+			case since.IsZero():
+				first[name] = beat.Reported
+			case !beat.Reported.Equal(first[name]):
+				return roster.Refusef("the first region is running: it is still mirroring cluster %s to %s. Nothing was changed.\n"+
+					"To take over from its machines, first power them off, run `systemctl stop redoubt-server` on them, or revoke their access to this bucket",
+					name, bucket.URL(""))
+			}
+		}
+		if since.IsZero() {
+			since = time.Now()
+		} else if asked.Sub(since) >= watchTime {
+			return nil
+		}
+		if err := backoff.Sleep(ctx, tick); err != nil {
+			return err
+		}
+	}
 }
 
 // CheckAbandoned returns a Refusal if servers that this machine cannot reach have a quorum. It changes nothing. The

@@ -27,22 +27,22 @@ func TestOriginOfARebuild(t *testing.T) {
 		must(t, mirror.Fence(ctx, own.Folder(cluster), term)) // writes a catalog
 		return founding.Bucket{Store: mirror.Installation(own.Folder(cluster))}
 	}
-	want := func(revision int, fromMirror bool) {
+	want := func(revision, mirrors int) {
 		t.Helper()
-		if o, err := own.Origin(ctx); err != nil || o.Revision.Number != revision || o.Mirrored != fromMirror {
+		if o, err := own.Origin(ctx); err != nil || o.Revision.Number != revision || len(o.Mirrors) != mirrors {
 			t.Fatalf("want revision %d, got %+v, %v", revision, o, err)
 		}
 	}
 	found(mirrored("standby", 1), "south", 9)
-	want(0, false)
+	want(0, 0)
 	for cluster, revision := range map[string]int{"a": 2, "b": 4, "c": 3} {
 		found(mirrored(cluster, 0), "east", revision)
 	}
-	want(4, true)
+	want(4, 3)
 	found(mirrored("d", 0), "north", 5)
 	if _, err := own.Origin(ctx); !roster.IsRefusal(err) {
 		t.Errorf("with mirrors of two installations: %v", err)
 	}
 	found(own, "west", 1)
-	want(1, false)
+	want(1, 0)
 }

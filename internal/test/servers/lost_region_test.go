@@ -42,8 +42,8 @@ func startKMSRegions(t *testing.T) *kmsRegions {
 	return r
 }
 
-// loseEast destroys the first region once everything is mirrored. The test fails if its KMS is asked again.
-func (r *kmsRegions) loseEast(t *testing.T) {
+// awaitMirror returns the prefix of both regions once everything is mirrored.
+func (r *kmsRegions) awaitMirror(t *testing.T) string {
 	prefix := strings.TrimPrefix(r.east.State().Shared.Store, r.eastS3.URL(""))
 	testenv.Eventually(t, patience, "the control plane's mirror has the installation", func(context.Context) error {
 		_, err := os.Stat(r.westS3.ObjectPath(prefix + "/shop/mirror/_server/generations/0000000001.json"))
@@ -51,6 +51,11 @@ func (r *kmsRegions) loseEast(t *testing.T) {
 	})
 	r.east.AwaitOutput("wal ls --cluster shop --json", `"head": \{[^}]*"entries": 0`)
 	r.east.Run(0, "mirror", "--cluster", "shop", "--once", "--to", r.westS3.URL(prefix), "--to-endpoint", r.westS3.Endpoint, "--to-path-style")
+	return prefix
+}
+
+// loseEast destroys the first region. The test fails if its KMS is asked again.
+func (r *kmsRegions) loseEast(t *testing.T) {
 	r.east.PowerOff()
 	r.eastS3.Kill()
 	asked := r.kms.LoseRegion("us-east-1")
@@ -72,10 +77,17 @@ func TestRebuildFromAMirrorWithoutTheFirstKMS(t *testing.T) {
 	step, r := steps(t), startKMSRegions(t)
 	ca := r.east.rotateCAs()
 	r.east.says(0, "snapshot create before --cluster shop")
+	prefix, west := r.awaitMirror(t), r.west
+
+	step("a region that does not answer, but still mirrors, is not replaced")
+	must(t, syscall.Kill(r.east.PID(), syscall.SIGSTOP)) // only the supervisor
+	west.refuses("still mirroring cluster shop", west.InitArgs(r.westS3, "--rebuild", "--encryption-key", r.westKey)...)
+	if _, err := os.Stat(r.westS3.ObjectPath(prefix + "/_server")); !os.IsNotExist(err) {
+		t.Errorf("the refused rebuild has written to the bucket: %v", err)
+	}
 	r.loseEast(t)
 
 	step("the rebuild keeps the data, the login and the CAs")
-	west := r.west
 	west.refuses("not this installation's master key", west.InitArgs(r.westS3, "--rebuild", "--encryption-key", r.kms.NewMultiRegionKey("us-west-2")[0])...)
 	west.Start(west.InitArgs(r.westS3, "--rebuild", "--encryption-key", r.westKey)...).AwaitReady()
 	contains(t, west.read(home.CA), ca)
@@ -95,6 +107,7 @@ func TestStandbyFromAMirrorWithoutTheFirstKMS(t *testing.T) {
 	west := r.west
 	west.Start(west.InitArgs(r.westS3, "--encryption-key", r.east.State().Shared.Key)...).AwaitReady()
 	west.PowerOff()
+	r.awaitMirror(t)
 	r.loseEast(t)
 
 	step("a server that was installed with the other region's ARN takes its own")

@@ -12,7 +12,7 @@ import (
 type Origin struct {
 	Record   *Record // nil: there is no installation
 	Revision Revision
-	Mirrored bool // both are copies from another bucket
+	Mirrors  []string // the clusters whose mirrors have the installation; none if it is the prefix's own
 }
 
 // Origin returns the prefix's own installation. Without one, it returns the one whose clusters are mirrored here.
@@ -22,20 +22,23 @@ func (b Bucket) Origin(ctx context.Context) (Origin, error) {
 		return newest, err
 	}
 	names, err := b.Folders(ctx)
-	first := ""
+	var mirrors []string
 	for _, name := range names {
 		switch o, err := b.mirroredOrigin(ctx, name); {
 		case err != nil:
 			return o, err
 		case o.Record == nil:
+			continue
 		case newest.Record == nil:
-			newest, first = o, name
+			newest = o
 		case !bytes.Equal(o.Record.Authorities.Blob, newest.Record.Authorities.Blob): // every generation repeats them
-			return o, roster.Refusef("the mirrors %s and %s in %s are of different installations: move one to another prefix", first, name, b.URL(""))
+			return o, roster.Refusef("the mirrors %s and %s in %s are of different installations: move one to another prefix", mirrors[0], name, b.URL(""))
 		case o.Record.Generation > newest.Record.Generation || o.Revision.Number > newest.Revision.Number:
 			newest = o
 		}
+		mirrors = append(mirrors, name)
 	}
+	newest.Mirrors = mirrors
 	return newest, err
 }
 
@@ -51,7 +54,5 @@ func (b Bucket) mirroredOrigin(ctx context.Context, cluster string) (Origin, err
 	if is, err := mirror.IsMirror(ctx, b.Folder(cluster)); err != nil || !is {
 		return Origin{}, err
 	}
-	o, err := Bucket{mirror.Installation(b.Folder(cluster))}.ownOrigin(ctx)
-	o.Mirrored = true
-	return o, err
+	return Bucket{mirror.Installation(b.Folder(cluster))}.ownOrigin(ctx)
 }
