@@ -2,9 +2,13 @@ package region
 
 import (
 	"errors"
+	"strings"
 	"testing"
 	"time"
 
+	"github.com/redoubtdb/redoubt/internal/storage/region/pairing/fitness"
+	"github.com/redoubtdb/redoubt/internal/test/sim/fabric"
+	"github.com/redoubtdb/redoubt/internal/test/sim/mems3"
 	"github.com/redoubtdb/redoubt/snapshot"
 )
 
@@ -38,5 +42,27 @@ func TestStandbyRefusesATimeThatItHasNotReached(t *testing.T) {
 		b.start()
 		b.awaitKey("in the bucket, but not followed")
 		b.must(create(late))
+	})
+}
+
+func TestPromotionWarnsOfWritesThatOnlyTheSourcesEtcdHas(t *testing.T) {
+	inPair(t, func(t *testing.T, a, b *site) {
+		warning := func() string {
+			time.Sleep(30 * time.Second)
+			p, err := b.PlanPromotion(b.ctx)
+			b.must(err)
+			return p.Findings.Summary(fitness.Warning)
+		}
+		heal := a.world.Fabric.Add(fabric.Rule{To: mems3.Host, Effect: fabric.Hold})
+		a.set("one")
+		a.set("two")
+		if got := warning(); !strings.Contains(got, "not here (2)") {
+			t.Errorf("during the outage: %q", got)
+		}
+		heal()
+		b.awaitKey("two")
+		if got := warning(); got != "" {
+			t.Errorf("after the outage: %q", got)
+		}
 	})
 }

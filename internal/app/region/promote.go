@@ -79,8 +79,23 @@ func (r *Region) plan(ctx context.Context, v pairing.View) (*Plan, error) {
 	}
 	if beat != nil && filled && beat.Term+1 >= v.Own.Generation {
 		p.Heartbeat, p.CompleteUntil = beat.Reported, completeUntil(beat, p.Shards)
+		p.Findings = append(p.Findings, unmirrored(beat, p.Shards)...)
 	}
 	return p, err
+}
+
+// unmirrored warns of the entries that the source's etcd has reported, and that have not arrived.
+func unmirrored(beat *mirror.Heartbeat, shards []Reach) fitness.Findings {
+	var entries uint64
+	for _, s := range shards {
+		entries += max(beat.Tails[s.Shard], s.Seq) - s.Seq
+	}
+	if entries == 0 {
+		return nil
+	}
+	return fitness.Findings{{Severity: fitness.Warning, Message: fmt.Sprintf("at %s, the primary region's etcd was running and had log entries that are not here (%d). "+
+		"A promotion loses their writes. If only that region's bucket is down, they arrive once it is back, and `redoubt switchover` then loses nothing",
+		beat.Reported.Format(time.RFC3339), entries)}}
 }
 
 // completeUntil is the time that the mirror has reported, unless the bucket has since lost entries.

@@ -83,7 +83,7 @@ func (r *runbook) command(page, prefix string) string {
 	}
 	return strings.NewReplacer(
 		"--mirror-store west", "--mirror-store other", "--mirror-store east", "--mirror-store other", "file:master.key", "file:"+r.masterKey,
-		"s3://shop-west/prod", r.westS3.URL("prod")+" --store-path-style --store-endpoint "+r.westS3.Endpoint, "eu-west-1", r.westS3.Region,
+		"s3://shop-west/prod", r.westS3.URL("prod")+" --store-path-style --store-endpoint "+r.westS3.Endpoint,
 	).Replace(string(line[1]))
 }
 
@@ -223,7 +223,7 @@ func TestRunbookWithOnlyAMirror(t *testing.T) {
 	step("the east is lost")
 	mirrored := r.loseEast(apps)
 	r.west.Export(r.westS3.Env()...)
-	r.west.Start(strings.Fields(r.command(recoveryPage, "server --init --rebuild"))[1:]...).AwaitReady()
-	r.west.says(0, r.command(recoveryPage, "recover --all --allow-data-loss")+" --yes")
+	r.west.Start(strings.Fields(r.command(recoveryPage, "server --init --rebuild --store s3://shop-west"))[1:]...).AwaitReady()
+	r.west.says(0, r.command(recoveryPage, "recover --all --yes --allow-data-loss"))
 	r.resumeInWest(mirrored)
 }
