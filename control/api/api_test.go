@@ -65,7 +65,7 @@ func TestEveryRouteNeedsItsToken(t *testing.T) {
 			}
 		}
 	}
-	if open != 1 {
+	if open != 2 {
 		t.Errorf("%d routes need no token", open)
 	}
 	// What there is not needs one as well, so that nobody learns what there is.

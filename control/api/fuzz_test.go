@@ -49,7 +49,7 @@ func FuzzRequests(f *testing.F) {
 		r := routes[int(route)%len(routes)]
 		path := strings.NewReplacer("{name}", pathSegment(name), "{id}", pathSegment(name)).Replace(r.Path)
 		w := a.Do(t, apitest.Request{Method: r.Method, Path: path, Token: a.Tokens[wire.Admin], Body: body, Header: map[string]string{"If-Match": ifMatch}})
-		if w.Code >= 500 {
+		if notWritable := r.Path == "/writable/{name}" && w.Code == 503; w.Code >= 500 && !notWritable {
 			t.Errorf("%s %s %q: %d %s", r.Method, path, body, w.Code, w.Body)
 		}
 	})

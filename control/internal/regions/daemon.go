@@ -1,6 +1,7 @@
 package regions
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"strings"
@@ -52,25 +53,25 @@ func (s *Service) Run(ctx context.Context, c *spec.Cluster, changed func()) erro
 		return err
 	}
 	return s.configured(ctx, c, func(cfg region.Config) error {
-		if err := s.requireKeys(ctx, c, cfg.Cluster.Keys); err != nil {
-			return err
-		}
-		profiles := &exchange{service: s, own: cfg.Cluster, other: cfg.Other}
-		cfg.Mirror.Plain = profiles.plain
 		r := region.Open(cfg)
 		if err := s.rebuild(ctx, c, r); err != nil {
 			return err
 		}
 		var polling sync.WaitGroup
 		defer polling.Wait()
-		ctx, cancel := context.WithCancel(ctx)
-		defer cancel()
+		ctx, cancel := context.WithCancelCause(ctx)
+		defer cancel(nil)
 		polling.Go(func() { s.poll(ctx, c.Name, changed) })
-		polling.Go(func() { profiles.run(ctx) })
-		if !c.Mirrored() {
+		switch {
+		case !c.Mirrored():
 			return r.RunAlone(ctx)
+		case lacksKeys(c, cfg.Cluster):
+			polling.Go(func() { cancel(s.awaitKeys(ctx, c.Name)) })
+		default:
+			polling.Go(func() { (&exchange{service: s, own: cfg.Cluster, other: cfg.Other}).run(ctx) })
 		}
-		return r.Run(ctx)
+		err := r.Run(ctx)
+		return cmp.Or(context.Cause(ctx), err)
 	})
 }
 

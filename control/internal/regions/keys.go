@@ -1,15 +1,19 @@
 package regions
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"slices"
 
 	"github.com/redoubtdb/redoubt/control/spec"
+	"github.com/redoubtdb/redoubt/internal/base/backoff"
 	"github.com/redoubtdb/redoubt/internal/crypto/keyring"
 	"github.com/redoubtdb/redoubt/internal/crypto/masterkey"
 	"github.com/redoubtdb/redoubt/internal/storage/clusterlog"
+	"github.com/redoubtdb/redoubt/internal/storage/region/mirror"
 	"github.com/redoubtdb/redoubt/s3segments"
 )
 
@@ -47,13 +51,30 @@ func (s *Service) history(ctx context.Context, own *s3segments.Store, cluster st
 	return clusterlog.Open(s.Etcd, own, keyring.New(master, own, cluster), cluster, s.Logger.With("cluster", cluster))
 }
 
-// requireKeys keeps the daemon of an encrypted cluster from running without its keys, and copying users in plain text.
-func (s *Service) requireKeys(ctx context.Context, c *spec.Cluster, opened *keyring.Keys) error {
-	if c.EncryptionKey() == "" || opened.MasterKey() != "" {
-		return nil
+func lacksKeys(c *spec.Cluster, opened *clusterlog.Cluster) bool {
+	return c.EncryptionKey() != "" && opened.Keys.MasterKey() == ""
+}
+
+var errKeysArrived = errors.New("restarting, because the cluster's master key can now be read")
+
+// withholdUsers makes the mirror of an encrypted cluster whose keys cannot be opened copy the log, but no settings.
+// Those that an older standby needs in plain text are copied as before.
+func withholdUsers(cfg *mirror.Config) {
+	extra, isPlain := cfg.Extra, cfg.Plain
+	cfg.Extra = func(ctx context.Context) (map[string]string, error) {
+		if plain, err := isPlain(ctx); err != nil || !plain {
+			return nil, cmp.Or(err, fmt.Errorf("%w: this control plane cannot read the cluster's kms_key_arn", masterkey.ErrMissing))
+		}
+		return extra(ctx)
 	}
-	if _, err := s.masterKeys(ctx, c.Name); err != nil {
-		return err
+}
+
+// awaitKeys returns errKeysArrived once a cluster's keys can be opened, or ctx's error.
+func (s *Service) awaitKeys(ctx context.Context, cluster string) error {
+	for backoff.Sleep(ctx, profilePoll) == nil {
+		if keys, _ := s.masterKeys(ctx, cluster); keys != nil {
+			return errKeysArrived
+		}
 	}
-	return masterkey.ErrMissing // the next attempt has them
+	return ctx.Err()
 }

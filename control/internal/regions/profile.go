@@ -152,10 +152,12 @@ func (x *exchange) publish(ctx context.Context, record *pairing.Record) error {
 	if err != nil || state == x.published {
 		return err
 	}
-	if ring := x.ring(); ring != nil && len(p.CA) > 0 {
-		if err := ring.Refresh(ctx); err != nil {
+	if ring := x.ring(); ring != nil {
+		if err := ring.Refresh(ctx); err != nil { // so Decrypts is not claimed with the wrong key
 			return err
 		}
+	}
+	if ring := x.ring(); ring != nil && len(p.CA) > 0 {
 		if p.CA, err = ring.Encrypt(caPurpose, p.CA); err != nil {
 			return err
 		}

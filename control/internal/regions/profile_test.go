@@ -1,9 +1,11 @@
 package regions
 
 import (
+	"context"
 	"testing"
 
 	"github.com/redoubtdb/redoubt/internal/storage/clusterlog"
+	"github.com/redoubtdb/redoubt/internal/storage/region/mirror"
 	"github.com/redoubtdb/redoubt/internal/storage/region/pairing"
 	"github.com/redoubtdb/redoubt/internal/storage/region/pairing/pairstore"
 	"github.com/redoubtdb/redoubt/internal/test/bubble"
@@ -42,6 +44,11 @@ func TestCatalogStaysPlainForAnOlderStandby(t *testing.T) {
 			x := &exchange{own: clusterlog.Open(p.Etcd, p.Store, nil, "shop", nil), other: p.Store}
 			if plain, err := x.plain(ctx); err != nil || plain != c.plain {
 				t.Errorf("%+v: %t, %v", c, plain, err)
+			}
+			keyless := mirror.Config{Plain: x.plain, Extra: func(context.Context) (map[string]string, error) { return nil, nil }}
+			withholdUsers(&keyless)
+			if _, err := keyless.Extra(ctx); (err == nil) != c.plain {
+				t.Errorf("%+v, without the key: %v", c, err)
 			}
 		}
 	})

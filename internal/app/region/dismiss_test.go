@@ -21,9 +21,8 @@ func (s *site) converses(closes bool, replies string, commands ...string) {
 	s.must(err)
 	defer c.Close()
 	for _, text := range commands {
-		time.Sleep(time.Second) // virtual time
-		_, err = io.WriteString(c, text+"\r\n")
-		s.must(err)
+		time.Sleep(time.Second)               // virtual time
+		_, _ = io.WriteString(c, text+"\r\n") // the replies show what has arrived
 	}
 	s.must(c.SetReadDeadline(time.Now().Add(7 * time.Second)))
 	got, err := io.ReadAll(c)
@@ -57,6 +56,8 @@ func TestFormerPrimarySendsClientsAway(t *testing.T) {
 		a.converses(true, "READONLY.*EXECABORT", "MULTI", "SET k v", "EXEC")
 		a.converses(true, "READONLY", `EVAL "return redis.call('del',KEYS[1])" 1 k`)
 		a.converses(true, "READONLY", `EVAL "#!lua\nreturn 1" 1 k`)
+		const unfinished = "\r\n*1\r\n$4" // a pipeline without a pause
+		a.converses(true, "READONLY.*PONG", "SET k v"+unfinished, "PING"+unfinished, "PING"+unfinished, "PING"+unfinished)
 		a.converses(true, ":0", "PUBLISH news 1")
 		a.converses(true, "subscribe", "SUBSCRIBE news")
 		a.converses(false, "subscribe", "READONLY", "SUBSCRIBE news")

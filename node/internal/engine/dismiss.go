@@ -1,16 +1,21 @@
 package engine
 
-import "errors"
+import (
+	"errors"
+	"time"
+)
 
 // Clients resolve a name only when they connect. So while Engine.Dismissing is set, the node closes the connections
 // that need the primary region. Readers stay.
+
+const dismissGrace = 2 * time.Second
 
 var errDismissed = errors.New("node: another region is the primary")
 
 // dismiss marks a client that needs the primary region. The lock is held.
 func (s *Session) dismiss() {
 	if s.e.Dismissing.Load() && !s.e.term.logs() {
-		s.dismissed.Store(true)
+		s.dismissed.CompareAndSwap(0, time.Now().UnixMilli())
 	}
 }
 
@@ -21,9 +26,12 @@ func (s *Session) noteRefusal(err error) {
 	}
 }
 
-// Dismissed reports whether the connection ends once everything that it has sent is answered. A transaction is answered
-// up to its EXEC. The client's own goroutine may ask without the lock.
-func (s *Session) Dismissed() bool { return s.dismissed.Load() && s.tx == nil }
+// Dismissed reports whether the connection ends after the replies so far. It waits up to dismissGrace for the end of a
+// transaction, and until all input is answered. The client's own goroutine may ask without the lock.
+func (s *Session) Dismissed(answered bool) bool {
+	at := s.dismissed.Load()
+	return at != 0 && (answered && s.tx == nil || time.Since(time.UnixMilli(at)) > dismissGrace)
+}
 
 // DismissSubscribers closes the subscribers, except those that have sent READONLY or receive a reader's invalidations.
 // The lock is held.

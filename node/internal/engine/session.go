@@ -78,7 +78,7 @@ type Session struct {
 	lastActive  time.Duration    // as created
 	wrote       uint64           // the entry of its last write, for WAIT
 	over        atomic.Bool      // the conversation ends with the last reply
-	dismissed   atomic.Bool      // see Dismissed
+	dismissed   atomic.Int64     // when, in Unix milliseconds; see Dismissed
 	noEvict     atomic.Bool      // CLIENT NO-EVICT ON
 
 	// blocked is set while the client waits for a key; waited until its own goroutine, which

@@ -266,7 +266,7 @@ func (c *conn) runBatch(next int) error {
 			return err
 		}
 	}
-	over := c.session.Over() || len(c.ends) == 0 && c.session.Dismissed() && c.rd.Buffered() == 0 && len(c.early) == 0
+	over := c.session.Over() || c.session.Dismissed(len(c.ends) == 0 && c.rd.Buffered() == 0 && len(c.early) == 0)
 	if c.protocolErr != nil && !over {
 		c.w.Error("ERR " + c.protocolErr.Error())
 		c.mark(0)
