@@ -27,7 +27,7 @@ const standBackFor = 2 * time.Second
 // follow keeps the node a replica until it has won a campaign; it then returns
 // the term. errReload means that the data must be loaded anew.
 func (n *Node) follow(ctx context.Context) (*etcdfence.Term, error) {
-	defer thawAtEnd(ctx, n.engine)()
+	defer thawAtEnd(ctx, n.engine, n.repair.Irreplaceable)()
 	for {
 		if err := n.repair.Check(); err != nil {
 			return nil, err
@@ -83,9 +83,9 @@ func (n *Node) follow(ctx context.Context) (*etcdfence.Term, error) {
 }
 
 // thawAtEnd keeps a snapshot of the memory from blocking the log once ctx has ended.
-func thawAtEnd(ctx context.Context, e *engine.Engine) (stop func() bool) {
+func thawAtEnd(ctx context.Context, e *engine.Engine, irreplaceable func() bool) (stop func() bool) {
 	return context.AfterFunc(ctx, func() {
-		if suspends(context.Cause(ctx)) {
+		if suspends(context.Cause(ctx)) || irreplaceable() {
 			e.Abandon(e.Frozen()) // its memory can still be saved afterwards
 		} else {
 			e.StopFreezing()

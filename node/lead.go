@@ -198,7 +198,9 @@ func (n *Node) demote(p *leadership) (clean bool) {
 		tail = p.appender.Tail()
 	}
 
+	irreplaceable := n.repair.Irreplaceable()
 	n.engine.Interrupt()
+	n.engine.Irreplaceable = irreplaceable
 	clean = n.engine.StepDown(tail, p.term.LeaseLeft())
 	if !clean {
 		n.dropped.Store(&tail)
@@ -208,6 +210,9 @@ func (n *Node) demote(p *leadership) (clean bool) {
 	n.leader.Led(nil)
 	n.engine.Unlock()
 	n.server.EndOfTerm()
+	if !clean && irreplaceable {
+		n.repair.SaveBeforeReload()
+	}
 	n.roleChanged()
 	return clean
 }

@@ -15,7 +15,7 @@ import (
 // leadStandby is one read-only term. Its results are those of lead.
 func (n *Node) leadStandby(ctx context.Context, term *etcdfence.Term) error {
 	r := &n.region
-	defer thawAtEnd(ctx, n.engine)()
+	defer thawAtEnd(ctx, n.engine, n.repair.Irreplaceable)()
 	n.elected.Store(true)
 	lctx, cancel := context.WithCancelCause(ctx)
 	p := &leadership{term: term, end: cancel, standby: true, progress: appliedLog{n.engine.AppliedSeq}}

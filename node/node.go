@@ -153,7 +153,6 @@ func New(cfg Config) (*Node, error) {
 	n.shard = etcdfence.Open(cfg.Etcd, cfg.Cluster, cfg.Shard, etcdfence.Options{
 		HeadLimit: cfg.HeadLimit, LeaseTTL: cfg.LeaseTTL, Spill: n.segments, Logger: n.log, Metrics: n.metrics, Witness: rescueWitness(&cfg, tail),
 	})
-	n.rescuer = newRescuer(n, tail)
 	n.region.regionEnv = newRegionEnv(n)
 	n.upgrade = upgrade{cfg: &n.cfg, cluster: n.shard.Cluster, log: n.log}
 	n.member = n.newMember()
@@ -167,6 +166,7 @@ func New(cfg Config) (*Node, error) {
 		return nil, errors.Join(fmt.Errorf("node: %w", err), ln.Close())
 	}
 	n.repair = newRepairer(n)
+	n.rescuer = newRescuer(n, tail)
 	n.server = server.New(n.engine, server.Config{
 		Settings: &n.settings.Settings, Listeners: ln, Nodes: n.takesClients(ln.Files), Moved: n.moveOnward(), Handshake: cfg.TLS.Handshake, Logger: n.log,
 		Loops: cfg.eventLoops(),

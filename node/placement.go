@@ -196,7 +196,7 @@ func (n *Node) awaitRunningScript() {
 func (n *Node) placementFacts(epoch, previousEpoch int64) locality.Facts {
 	_, outage := n.store.Outage()
 	f := locality.Facts{
-		Enabled: n.settings.followEtcdLeader.Load(), Sharded: n.placement.sharded.Load(),
+		Enabled: n.settings.followEtcdLeader.Load() && !n.repair.Irreplaceable(), Sharded: n.placement.sharded.Load(),
 		Self: localityOf(n.describe()), Peers: n.localityOfPeers(), StoreHealthy: !outage,
 	}
 	p := &n.placement

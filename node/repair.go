@@ -72,7 +72,15 @@ func openForRepair(ctx context.Context, n *Node, may func(context.Context) error
 	// The node's own Shard would take these reads for its progress in the log.
 	head := etcdfence.Open(n.cfg.Etcd, n.cfg.Cluster, n.cfg.Shard, etcdfence.Options{Spill: n.segments, Logger: n.log})
 	source := snapshot.Source{Shard: n.cfg.Shard, Slots: slot.All().String(), Head: head}
+	if may == nil { // nothing is published, and etcd may be lost
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, rescueProbe)
+		defer cancel()
+	}
 	t, err := n.shard.Topology(ctx)
+	if may == nil {
+		err = nil
+	}
 	if t != nil && t.Shard(n.cfg.Shard) != nil {
 		source.Slots = t.Shard(n.cfg.Shard).Initial.String()
 	}

@@ -2,15 +2,42 @@ package node_test
 
 import (
 	"context"
+	"errors"
 	"log/slog"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/app/admin"
+	"github.com/redoubtdb/redoubt/internal/app/recovery"
+	"github.com/redoubtdb/redoubt/internal/crypto/keyring"
 	"github.com/redoubtdb/redoubt/internal/storage/clusterlog"
 	"github.com/redoubtdb/redoubt/node"
 )
 
+func runRecovery(ctx context.Context, c node.Config, keys *keyring.Keys, all, acceptLoss bool) (_ string, err error) {
+	log := clusterlog.Open(c.Etcd, c.Store, keys, c.Cluster, nil)
+	r := &recovery.Rescue{Cluster: recovery.Cluster{Cluster: log, Repo: log.Snapshots}, AcceptLoss: acceptLoss}
+	if !all {
+		_, err := r.Cluster.Recover(ctx, clusterlog.Selection{}, recovery.Options{})
+		return "", err
+	}
+	defer func() { err = errors.Join(err, r.Close(ctx)) }()
+	if needed, err := r.Ask(ctx); !needed {
+		return "", err
+	}
+	for _, step := range []func(context.Context) error{r.Check, r.Save, r.Confirm, r.Stop} {
+		if err := step(ctx); err != nil {
+			return "", err
+		}
+	}
+	out, err := r.Rebuild(ctx)
+	if err != nil {
+		return "", err
+	}
+	return string(out.Rescued[0].Loss) + ": " + out.Rescued[0].Why, r.Release(ctx)
+}
+
 func init() {
+	node.RunRecovery = runRecovery
 	node.RunRepair = func(ctx context.Context, c node.Config, keep etcdfence.RepairAction, progress func(string)) (bool, string, error) {
 		cluster := admin.Open(clusterlog.Open(c.Etcd, nil, nil, c.Cluster, slog.New(slog.DiscardHandler)))
 		r, err := cluster.Shard(0).Repair(ctx, keep, progress)

@@ -192,6 +192,9 @@ func TestRepairOfAPrimary(t *testing.T) {
 		if primary.Role() != RolePrimary || primary.engine.DataID.Load() != data || !primary.registration().Repair.Disputed {
 			t.Fatalf("without a request, the primary is %+v", primary.registration())
 		}
+		if primary.settings.followEtcdLeader.Store(true); primary.placementFacts(0, 0).Enabled {
+			t.Error("the primary would follow etcd's leader")
+		}
 		s.expectSaved(s.repair(etcdfence.KeepLog, true), "value-1")
 		s.expectHealthy()
 		s.expect("GET key", "value-0")
@@ -334,6 +337,19 @@ func TestCorruptReplicaDoesNotReplaceDamagedStorage(t *testing.T) {
 		}
 		s.repair(etcdfence.KeepPrimary, true)
 		s.expect("GET key", "value-0")
+	})
+}
+
+func TestNoSnapshotFromMemoryAfterAVoidRound(t *testing.T) {
+	withFaultyShard(t, func(t *testing.T, s *faultyShard) {
+		primary := s.nodes[0]
+		heal := s.world.Fabric.Add(fabric.Rule{To: mems3.Host, Effect: fabric.Refuse})
+		s.must(nil, primary.shard.RequestSnapshot(t.Context(), "a segment is missing"))
+		time.Sleep(time.Minute) // of virtual time
+		heal()
+		if q := s.awaitRequest(func(q etcdfence.RepairRequest) bool { return q.Done }); !strings.Contains(q.Error, "could not be compared") {
+			t.Fatalf("%+v", q)
+		}
 	})
 }
 

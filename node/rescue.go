@@ -10,8 +10,10 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
+	"github.com/redoubtdb/redoubt/internal/base/printable"
 	"github.com/redoubtdb/redoubt/internal/etcd/etcderr"
 	"github.com/redoubtdb/redoubt/internal/storage/rescue"
+	"github.com/redoubtdb/redoubt/node/internal/ops/repair"
 	"github.com/redoubtdb/redoubt/s3segments"
 	"github.com/redoubtdb/redoubt/wal"
 )
@@ -27,6 +29,8 @@ const (
 	rescueTick = time.Second
 	// rescueAfter is how long a node is adrift before it saves the log head. A failover is shorter.
 	rescueAfter = 2 * time.Second
+	// asideRetry is the time between attempts to save irreplaceable data.
+	asideRetry = 10 * time.Second
 	// peerMemory is how long a peer counts as part of the shard after its registration has ended.
 	peerMemory = 10 * time.Second
 	// rescueProbe bounds a request to an etcd that may be gone, and rescueAtExit the last attempt to save.
@@ -41,6 +45,7 @@ type rescueEnv struct {
 	shard    *etcdfence.Shard
 	segments *s3segments.Shard
 	owner    *atomic.Pointer[s3segments.Owner]
+	repair   *repair.Repairer
 
 	started      func() time.Time
 	applied      func() wal.Position
@@ -59,11 +64,15 @@ type rescuer struct {
 	saved    wal.Position
 	answered string // the ID of a request
 	failed   trouble
+
+	reported  rescue.Memory
+	notAside  error // why the last attempt to save irreplaceable data has failed
+	nextAside time.Time
 }
 
 func newRescuer(n *Node, tail *rescue.Tail) *rescuer {
 	env := rescueEnv{
-		cfg: &n.cfg, log: n.log, shard: n.shard, segments: n.segments, owner: &n.owner,
+		cfg: &n.cfg, log: n.log, shard: n.shard, segments: n.segments, owner: &n.owner, repair: n.repair,
 		started: n.engine.Started, applied: n.engine.Position, replicas: n.replicas,
 		forgetLeader: func() { n.leader.Led(nil) },
 		adrift: func(now time.Time) bool {
@@ -134,12 +143,13 @@ func (r *rescuer) unsaved() bool {
 	return unsealed && end != r.saved
 }
 
-// save publishes the tail if it has grown, or to answer a request, which may be nil.
+// save publishes the tail if it has grown or the state of the memory has changed, or to answer a request, which may be nil.
 func (r *rescuer) save(ctx context.Context, request *rescue.Request) {
-	report := rescue.Report{Node: r.cfg.NodeID, Started: r.started(), Peers: slices.Sorted(maps.Keys(r.peers))}
-	if request != nil && request.ID != r.answered {
+	report := rescue.Report{Node: r.cfg.NodeID, Started: r.started(), Peers: slices.Sorted(maps.Keys(r.peers)), Memory: r.memory()}
+	news := report.Memory.Differs != r.reported.Differs || report.Memory.Saved != r.reported.Saved || r.reported.Error == "" && report.Memory.Error != ""
+	if request != nil && (request.ID != r.answered || news) {
 		report.Answers = request.ID
-	} else if !r.unsaved() {
+	} else if !r.unsaved() && !news {
 		return
 	}
 	end, _ := r.tail.End()
@@ -148,9 +158,28 @@ func (r *rescuer) save(ctx context.Context, request *rescue.Request) {
 		r.log.Warn("cannot save the unsealed log entries to object storage", "err", err)
 	}
 	if err == nil {
-		r.saved, r.answered = end, report.Answers
+		r.saved, r.answered, r.reported = end, report.Answers, report.Memory
 		r.log.Warn("saved the unsealed log entries to object storage, in case etcd has lost them", "seq", end.Seq)
 	}
+}
+
+func (r *rescuer) memory() rescue.Memory {
+	if !r.repair.Irreplaceable() {
+		return rescue.Memory{}
+	}
+	return rescue.Memory{Differs: true, Saved: r.repair.Saved(), Error: printable.Line(errorText(r.notAside))}
+}
+
+// setAside saves data that differs from the log, and reports whether the node may now drop its data.
+func (r *rescuer) setAside(ctx context.Context) bool {
+	if time.Now().Before(r.nextAside) {
+		return false
+	}
+	if r.notAside = r.repair.SetAside(ctx); r.notAside != nil {
+		r.nextAside = time.Now().Add(asideRetry)
+		r.log.Error("this node's data differs from the log, and cannot be saved. Stopping the node discards it", "err", r.notAside)
+	}
+	return r.notAside == nil
 }
 
 // suspends reports whether a node whose duties have ended for some reason stays alive with its data.
@@ -163,6 +192,11 @@ func (r *rescuer) finish(ctx context.Context, why error) error {
 	}
 	if errors.Is(why, s3segments.ErrNotOwner) {
 		if request, _ := r.request(ctx); request == nil {
+			for !r.setAside(ctx) { // the recovery has not asked whether it may be lost
+				if pause(ctx, rescueTick) != nil {
+					break
+				}
+			}
 			return why
 		}
 		why = errAsked
@@ -177,6 +211,7 @@ func (r *rescuer) finish(ctx context.Context, why error) error {
 	if r.unsaved() && !r.inEtcd(ctx) {
 		r.save(ctx, nil)
 	}
+	r.setAside(ctx)
 	return why
 }
 
@@ -188,10 +223,14 @@ func (r *rescuer) suspend(ctx context.Context, why error) error {
 		// The owner is read first: a recovery changes it only while its request is pending.
 		recovered := errors.Is(r.segments.StillOwner(ctx, *r.owner.Load()), s3segments.ErrNotOwner)
 		request, err := r.request(ctx)
-		if request == nil && err == nil && (recovered || r.inEtcd(ctx) && r.inCluster(ctx)) {
+		released := request == nil && err == nil && (recovered || r.inEtcd(ctx) && r.inCluster(ctx))
+		if !released {
+			r.save(ctx, request) // first, because saving the data can take longer than a recovery waits for answers
+		}
+		// A recovery that has the node's answer leaves its data unsaved only with the operator's consent.
+		if safe := r.setAside(ctx); released && (safe || recovered && r.answered != "") {
 			return ErrRestart
 		}
-		r.save(ctx, request)
 		if err := pause(ctx, rescueTick); err != nil {
 			return err
 		}

@@ -18,7 +18,7 @@ const witnessMemory = 16 << 20
 // newVerifier connects a verifier to the node.
 func newVerifier(n *Node) *verifier.Verifier {
 	return verifier.New(verifier.Env{
-		NodeID: n.cfg.NodeID, Started: n.engine.Started(), Settings: &n.settings.verify, Logger: n.log,
+		Cluster: n.cfg.Cluster, NodeID: n.cfg.NodeID, Started: n.engine.Started(), Settings: &n.settings.verify, Logger: n.log,
 		Lock: n.engine, Point: &n.engine.SumPoint, DataID: n.engine.DataID.Load,
 		Shard: n.shard, Ring: n.encryption.ring, FreeMemory: memlimit.Free, TempInMemory: snapshotter.TempInMemory,
 		Peers: func() []etcdfence.NodeInfo {

@@ -172,7 +172,11 @@ func (r *Rescue) Stop(ctx context.Context) error {
 func (r *Rescue) checkLoss() (err error) {
 	for _, s := range r.shards {
 		if s.result.Loss == CertainLoss && s.Fault != Interrupted && !r.AcceptLoss {
-			err = errors.Join(err, fmt.Errorf("shard %d: %w: %s", s.Shard, ErrWouldLose, s.result.Why))
+			cause := ErrWouldLose
+			if s.unsavedMemory {
+				cause = ErrUnsavedMemory
+			}
+			err = errors.Join(err, fmt.Errorf("shard %d: %w: %s", s.Shard, cause, s.result.Why))
 		}
 	}
 	return err

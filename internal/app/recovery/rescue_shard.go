@@ -49,9 +49,10 @@ type shardRescue struct {
 	known    uint64 // the last entry that a node has seen committed
 	result   Rescued
 
-	led         bool // a primary in the restored etcd keeps the nodes from answering
-	heads       []diskHead
-	unconfirmed []rescue.Entry
+	unsavedMemory bool // see differingMemory
+	led           bool // a primary in the restored etcd keeps the nodes from answering
+	heads         []diskHead
+	unconfirmed   []rescue.Entry
 }
 
 // ask stores a request, or continues with that of an interrupted run, whose answers are still final.
@@ -108,7 +109,8 @@ func (s *shardRescue) await(ctx context.Context) error {
 	}
 	for {
 		over := s.Fault == Interrupted || time.Now().After(s.deadline)
-		if s.reports, err = s.folder.Reports(ctx); err != nil || over || doubt(s.answers(), l.end().Epoch) == "" {
+		s.reports, err = s.folder.Reports(ctx)
+		if _, unsaved := differingMemory(s.answers()); err != nil || over || !unsaved && doubt(s.answers(), l.end().Epoch) == "" {
 			return err
 		}
 		if err := backoff.Sleep(ctx, answerPoll); err != nil {
@@ -149,7 +151,9 @@ func (s *shardRescue) examine(ctx context.Context) (l storedLog, fromDisks int, 
 			return l, 0, fmt.Errorf("read the entries that the nodes have saved: %w", err)
 		}
 	}
-	return l, fromDisks, s.decide(ctx, l, reports)
+	err = s.decide(ctx, l, reports)
+	s.decideMemory()
+	return l, fromDisks, err
 }
 
 // save stores the result of examine.
@@ -179,6 +183,7 @@ func (s *shardRescue) decide(ctx context.Context, l storedLog, reports []rescue.
 		s.result.Answered, s.known = append(s.result.Answered, a.Node), max(s.known, a.Seq)
 	}
 	slices.Sort(s.result.Answered)
+	s.result.Answered = slices.Compact(s.result.Answered)
 	if why := doubt(s.answers(), l.end().Epoch); why != "" {
 		s.result.Loss, s.result.Why = PossibleLoss, why
 	}

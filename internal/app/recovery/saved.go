@@ -165,6 +165,8 @@ type Extent struct {
 	// Reported is the last entry that a node has reported by itself, and Nodes are those that are beyond Stored.
 	Reported uint64   `json:"reported,omitempty"`
 	Nodes    []string `json:"nodes,omitempty"`
+	// Differing describes the nodes that have reported data which differs from the log.
+	Differing []string `json:"differing,omitempty"`
 }
 
 // Extent needs no etcd, and changes nothing.
@@ -175,7 +177,9 @@ func (c Cluster) Extent(ctx context.Context, shard int) (Extent, error) {
 	}
 	reports, err := rescue.Open(c.Store, shard).Reports(ctx)
 	e := Extent{Stored: l.end().Seq}
-	for _, r := range current(reports, l.end().Epoch, nil) {
+	reports = current(reports, l.end().Epoch, nil)
+	e.Differing, _ = differingMemory(reports)
+	for _, r := range reports {
 		if r.Seq > e.Stored {
 			e.Reported, e.Nodes = r.Seq, append(e.Nodes, r.Node)
 		}

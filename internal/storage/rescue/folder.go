@@ -36,7 +36,16 @@ type Report struct {
 	Epoch int64  `json:"epoch"`
 	Chain uint64 `json:"chain,string"`
 
+	Memory Memory `json:"memory,omitzero"`
+
 	name string // its key without the suffix
+}
+
+// Memory is set by a node whose data no replay of the log would restore. It reports again once it has saved that data.
+type Memory struct {
+	Differs bool   `json:"differs"`
+	Saved   string `json:"saved,omitempty"` // URL
+	Error   string `json:"error,omitempty"` // why an attempt to save it has failed
 }
 
 // Position returns Seq, Epoch and Chain.

@@ -2,6 +2,7 @@ package verdict
 
 import (
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 )
@@ -104,9 +105,20 @@ func RepairCommands(cluster string, shard int) string {
 }
 
 func command(name, cluster string, shard int) string {
-	line := fmt.Sprintf("redoubt %s --shard %d", name, shard)
-	if cluster == "dev" { // commands find a `redoubt dev` by its directory
+	return withCluster(fmt.Sprintf("redoubt %s --shard %d", name, shard), cluster)
+}
+
+func withCluster(line, cluster string) string {
+	if cluster == "" || cluster == "dev" || strings.Contains(line, "--cluster") { // commands find a `redoubt dev` by its directory
 		return line
 	}
 	return line + " --cluster " + cluster
+}
+
+// advised matches the commands of verification in advice.
+var advised = regexp.MustCompile("`redoubt (verify|repair)\\b[^`]*")
+
+// NameCluster adds --cluster to those commands, so that they run as they are printed.
+func NameCluster(advice, cluster string) string {
+	return advised.ReplaceAllStringFunc(advice, func(line string) string { return withCluster(line, cluster) })
 }

@@ -19,6 +19,8 @@ type Record struct {
 	Served int64 `json:"served,omitempty"`
 	// Void is why that round gave no verdict; "": it gave Last.
 	Void string `json:"void,omitempty"`
+	// Agreed are the nodes with equal data, the primary first, if that round is void only because another party took no part.
+	Agreed []Node `json:"agreed,omitempty"`
 
 	// Pass is the comparison in progress; nil: none.
 	Pass *Pass `json:"pass,omitempty"`

@@ -38,7 +38,10 @@ func (r Record) Overdue(now time.Time) bool {
 // Finish records a round, which has either a verdict or a reason why it is void.
 func (r *Record) Finish(began, now time.Time, served int64, v *Verdict, void error) {
 	r.Pass, r.Began, r.Ended, r.Served = nil, began, now, served
-	if void != nil {
+	if r.Agreed = nil; void != nil {
+		if v != nil && !v.Differs() {
+			r.Agreed = v.Nodes
+		}
 		r.Void, r.Failures = void.Error(), r.Failures+1
 		return
 	}

@@ -111,3 +111,10 @@ func TestAdviceCanBePasted(t *testing.T) {
 		t.Error(got)
 	}
 }
+
+func TestNameCluster(t *testing.T) {
+	const advice = "`redoubt verify --only storage`, `redoubt repair --cluster shop`"
+	if got := NameCluster(advice, "shop"); got != "`redoubt verify --only storage --cluster shop`, `redoubt repair --cluster shop`" || NameCluster(advice, "dev") != advice {
+		t.Error(got)
+	}
+}

@@ -94,6 +94,7 @@ type Engine struct {
 	pause         pausing
 	frozen        frozen
 	quarantined   bool           // see Quarantine
+	Irreplaceable bool           // StepDown quarantines the data instead of dropping it
 	Router        routing.Router // which slots are served here
 	Moves         moves.Executor // of slots to and from this shard
 	SumPoint      sumpoint.Point // starts the checksums of a verification

@@ -123,7 +123,10 @@ func (e *Engine) StepDown(tail wal.Position, left time.Duration) (clean bool) {
 	e.unblockAll()
 	e.Broker.EndTerm(t.epoch, t.executed, t.generation)
 	e.Tracker.InvalidateAll()
-	if !clean {
+	if !clean && e.Irreplaceable {
+		Quarantine(e)
+		e.indexes.Attach(keyspace.New(*e.ks.Config())) // no search in progress may see the uncommitted writes
+	} else if !clean {
 		e.log.Warn("discarding uncommitted writes", "executed", executed, "committed", tail.Seq)
 		e.role = Loading
 		e.Broker.Subscribers.CloseAll()

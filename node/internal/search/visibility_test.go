@@ -63,7 +63,13 @@ func TestLeaseIsCheckedAfterABackgroundSearch(t *testing.T) {
 }
 
 func TestSearchDoesNotOutliveTheData(t *testing.T) {
+	t.Run("dropped", func(t *testing.T) { searchDuringStepDown(t, false) })
+	t.Run("quarantined", func(t *testing.T) { searchDuringStepDown(t, true) })
+}
+
+func searchDuringStepDown(t *testing.T, irreplaceable bool) {
 	c, log := filled(t, 3)
+	c.e.Irreplaceable = irreplaceable
 	tail := log.Entries()[len(log.Entries())-1].Position()
 	log.Hold()
 	c.expect("HSET d:0 t uncommitted", "0")

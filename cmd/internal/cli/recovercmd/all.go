@@ -120,6 +120,8 @@ func explain(err error) error {
 	switch {
 	case errors.Is(err, recovery.ErrAlive):
 		return err
+	case errors.Is(err, recovery.ErrUnsavedMemory):
+		return fmt.Errorf("%w.\nLeave that node running: it keeps trying to save its data. Fix any error and run this command again,\nor add --allow-data-loss", err)
 	case errors.Is(err, recovery.ErrWouldLose):
 		return fmt.Errorf("%w.\nRunning nodes still have their data. Save it with `redoubt snapshot create --from-node` and run this command again,\nor add --allow-data-loss", err)
 	}

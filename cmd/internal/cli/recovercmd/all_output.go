@@ -31,6 +31,9 @@ func printPlan(w io.Writer, p *recoverall.Plan) {
 			if s.Reported > 0 {
 				fmt.Fprintf(w, "    unsealed  up to entry %d, reported by %s\n", s.Reported, strings.Join(s.Nodes, ", "))
 			}
+			for _, text := range s.Differing {
+				fmt.Fprintf(w, "    warning   %s\n", text)
+			}
 			if s.Owner != nil {
 				fmt.Fprintf(w, "    owner     %v\n", s.Owner)
 			}

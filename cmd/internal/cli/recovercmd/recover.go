@@ -169,7 +169,11 @@ func (o *options) recoverCluster(cmd *cobra.Command, s *target.Session, _ []stri
 // settleRescue warns of saved entries that the recovery does not use, and releases nodes that an unfinished --all has stopped.
 func (o *options) settleRescue(cmd *cobra.Command, s *target.Session, r *recovery.Result) error {
 	for _, shard := range r.Shards {
-		if e, err := s.Recovery().Extent(cmd.Context(), shard.Shard); err == nil && e.Reported > shard.Position.Seq && !*o.asJSON {
+		e, err := s.Recovery().Extent(cmd.Context(), shard.Shard)
+		for _, text := range e.Differing {
+			r.Notes = append(r.Notes, text+". Leave it running until it exits, with its data saved under aside/repair/")
+		}
+		if err == nil && e.Reported > shard.Position.Seq && !*o.asJSON {
 			r.Notes = append(r.Notes, fmt.Sprintf("nodes have saved the log of shard %d up to entry %d, which only `redoubt recover --all` uses", shard.Shard, e.Reported))
 		}
 		if o.DryRun {

@@ -22,6 +22,7 @@ var (
 	deposed   = cause{text: "an operator has chosen the log's version over its data", save: true, halt: true}
 	outvoted  = cause{text: "its data differs from the primary's and from storage", save: true, inTurn: true}
 	rejected  = cause{text: "a repair has rejected its version of the data", save: true}
+	unclean   = cause{text: "its term has ended with uncommitted writes, and its data differs from the log", save: true}
 	outOfDate = cause{text: "a repair has replaced the data that it loaded"}
 )
 
@@ -51,11 +52,26 @@ func (f facts) confirmed() bool {
 // inDoubt reports whether there is a difference, and the node's data is not known to be right.
 func (f facts) inDoubt() bool { return f.verdict.Differs() && !f.confirmed() }
 
-// primaryVerifies reports whether another node leads, and serves requests for verification.
-func (f facts) primaryVerifies() bool {
-	return slices.ContainsFunc(f.peers, func(p etcdfence.NodeInfo) bool {
-		return p.ID != f.id && p.Repair.Supported && p.Role == engine.Primary.String()
+// incomparable reports whether no round could compare the node with another: it leads, and so has no replica that could
+// publish, or its primary's version does not verify.
+func (f facts) incomparable() bool {
+	return f.role == engine.Primary || slices.ContainsFunc(f.peers, func(p etcdfence.NodeInfo) bool {
+		return p.ID != f.id && !p.Repair.Supported && p.Role == engine.Primary.String()
 	})
+}
+
+// agreed reports whether a record's last round, whose verdict f has, found the node's present data equal to the primary's.
+func (f facts) agreed(r verdict.Record) bool {
+	if r.Void == "" {
+		return f.confirmed()
+	}
+	return len(r.Agreed) > 1 && slices.ContainsFunc(r.Agreed, func(n verdict.Node) bool { return n.ID == f.id && n.Data == f.data })
+}
+
+// irreplaceable reports whether the node's data may be right although storage would restore something else.
+func (f facts) irreplaceable() bool {
+	return f.disputed() || f.outcome(verdict.StorageDiffers) && f.confirmed() ||
+		f.role == engine.Primary && slices.ContainsFunc(f.peers, func(p etcdfence.NodeInfo) bool { return p.Repair.Halted })
 }
 
 // disputed reports whether the node's data differs, and may yet be the only correct copy.

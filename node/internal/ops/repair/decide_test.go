@@ -63,3 +63,27 @@ func TestTooFewDatabasesCauseNoQuarantine(t *testing.T) {
 		t.Fail()
 	}
 }
+
+func TestDoubtOutlastsTheRecords(t *testing.T) {
+	at := func(second int64, o verdict.Outcome) facts {
+		return facts{verdict: &verdict.Verdict{Outcome: o, Time: time.Unix(second, 0), Nodes: []verdict.Node{{Differs: o == verdict.PrimaryDiffers}}}}
+	}
+	var d doubt
+	for i, step := range []struct {
+		facts
+		want bool
+	}{
+		{at(1, verdict.Equal), false},
+		{at(2, verdict.PrimaryDiffers), true},
+		{facts{}, true},              // etcd was lost
+		{at(1, verdict.Equal), true}, // or restored
+		{at(3, verdict.Equal), false},
+		{at(4, verdict.StorageDiffers), true},
+		{facts{data: 1}, false},
+		{facts{role: engine.Primary, peers: []etcdfence.NodeInfo{{Repair: etcdfence.NodeRepair{Halted: true}}}}, true},
+	} {
+		if d.observe(step.facts); d.raised != step.want {
+			t.Errorf("step %d: %+v", i, d)
+		}
+	}
+}

@@ -10,7 +10,6 @@ import (
 	"github.com/redoubtdb/redoubt/internal/base/printable"
 	"github.com/redoubtdb/redoubt/internal/storage/verdict"
 	"github.com/redoubtdb/redoubt/node/command"
-	"github.com/redoubtdb/redoubt/node/internal/engine"
 )
 
 // ErrQuarantine ends a node's time as a replica. Repairer.Quarantine must follow.
@@ -121,10 +120,10 @@ func (r *Repairer) save(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	url, err := storage.SaveMemory(ctx, r.env.NodeID, r.memory(engine.Loading))
+	url, err := storage.SaveMemory(ctx, r.env.NodeID, r.memory(r.env.Role()))
 	if err == nil {
 		r.env.Logger.Warn("saved this node's version of the data", "url", url)
-		r.update(func() { r.saved = url })
+		r.update(func() { r.saved, r.savedData = url, r.env.DataID() })
 	}
 	return err
 }

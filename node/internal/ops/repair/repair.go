@@ -61,8 +61,8 @@ type Env struct {
 	Dump func(context.Context, engine.Role, io.Writer) (snapshot.Shard, error)
 }
 
-// Repairer is one node's part. Run has a goroutine of its own, any goroutine may call Describe, and the node's roles
-// call the other methods.
+// Repairer is one node's part. Run has a goroutine of its own, any goroutine may call Describe and
+// Irreplaceable, and the node's roles call the other methods.
 type Repairer struct {
 	env  Env
 	wake chan struct{}
@@ -75,6 +75,8 @@ type Repairer struct {
 	cause     cause
 	secured   bool   // the quarantined data is saved, or need not be
 	saved     string // URL
+	savedData uint64 // the DataID of what was saved
+	doubt     doubt
 	failure   string // of the step that the quarantine is retrying
 	reverify  bool   // a verification is to be requested once the node serves
 }
@@ -101,6 +103,7 @@ func (r *Repairer) update(change func()) {
 	defer r.mu.Unlock()
 	before := r.describe()
 	change()
+	r.doubt.observe(r.facts())
 	switch f := r.facts(); {
 	case r.cause != cause{}, f.quarantine() != cause{}:
 		if r.interrupt != nil {

@@ -1,6 +1,7 @@
 package repair
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -31,6 +32,7 @@ func (r *Repairer) serve(ctx context.Context) error {
 		select {
 		case <-r.wake:
 		case <-tick.C:
+			r.Irreplaceable() // a peer may have halted
 			err = r.request(ctx)
 		case <-ctx.Done():
 			return ctx.Err()
@@ -157,7 +159,7 @@ func (r *Repairer) execute(ctx context.Context, q *etcdfence.RepairRequest) erro
 	return fmt.Errorf("this version does not support the action %q", q.Action)
 }
 
-// compareWithPeers fails if a new round of verification puts the node's data in doubt. A snapshot of corrupt data
+// compareWithPeers fails unless a new round of verification finds the primary's data here. A snapshot of corrupt data
 // would outvote the healthy nodes. A round in which they agree is void, because storage is damaged.
 func (r *Repairer) compareWithPeers(ctx context.Context) error {
 	request, err := r.env.Shard.RequestVerification(ctx)
@@ -169,8 +171,10 @@ func (r *Repairer) compareWithPeers(ctx context.Context) error {
 			return err
 		case f.inDoubt():
 			return errors.New("the nodes have different data: run " + r.env.Command)
-		case found.Served >= request || !f.primaryVerifies():
+		case f.incomparable(), found.Served >= request && f.agreed(found):
 			return nil
+		case found.Served >= request, f.role == engine.Loading:
+			return errors.New("the node's data could not be compared with the primary's: " + cmp.Or(found.Void, "it took no part in the verification"))
 		}
 	}
 	return err

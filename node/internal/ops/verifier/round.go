@@ -109,7 +109,7 @@ func (r *round) run(ctx context.Context) error {
 	case void != nil:
 		log.Info("verification gave no result, and will be repeated", "why", void)
 	case found.Differs():
-		log.Error("verification found a difference", "outcome", found.Outcome, "seq", found.Seq, "what", found.Summary(), "next", "run `redoubt verify`")
+		log.Error("verification found a difference", "outcome", found.Outcome, "seq", found.Seq, "what", found.Summary(), "next", verdict.NameCluster("run `redoubt verify`", r.env.Cluster))
 	default:
 		log.Debug("verified memory against storage", "seq", found.Seq, "nodes", len(found.Nodes), "took", time.Since(began))
 	}

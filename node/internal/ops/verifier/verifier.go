@@ -31,6 +31,7 @@ type Settings struct {
 
 // Env is what a Verifier needs of its node.
 type Env struct {
+	Cluster  string
 	NodeID   string
 	Started  time.Time
 	Settings *Settings
