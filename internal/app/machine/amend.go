@@ -127,7 +127,7 @@ func (s *supervisor) checkSuperseding(ctx context.Context, latest founding.Revis
 }
 
 // checkSameBucket refuses an endpoint that leads to another installation, or to a copy that lacks the latest writes.
-// If the present endpoint is gone, a copy cannot be recognized.
+// If the present endpoint is gone, etcd's record of the last heartbeat takes its place.
 func (s *supervisor) checkSameBucket(ctx context.Context, other founding.Bucket, shared home.Shared) error {
 	if shared.StoreEndpoint == s.state().Shared.StoreEndpoint {
 		return nil
@@ -135,9 +135,16 @@ func (s *supervisor) checkSameBucket(ctx context.Context, other founding.Bucket,
 	limited, cancel := context.WithTimeout(ctx, etcdTimeout)
 	defer cancel()
 	present, _ := s.bucket.Heartbeats(limited)
-	found, err := other.Heartbeats(ctx)
 	n := s.state().View.Generation
-	if _, listed := found[n].View.ByID(s.self.ID); err == nil && (!listed || found[n].Time.Before(present[n].Time)) {
+	last, err := roster.LastHeartbeat(ctx, s.etcd)
+	if present[n].Time.After(last) {
+		last = present[n].Time
+	}
+	if last.IsZero() {
+		return cmp.Or[error](err, roster.Refusal("nothing was changed, because neither the present endpoint nor etcd can show that the new one has the latest writes. Restore the present endpoint first"))
+	}
+	found, err := other.Heartbeats(ctx)
+	if _, listed := found[n].View.ByID(s.self.ID); err == nil && (!listed || found[n].Time.Before(last)) {
 		return roster.Refusal("nothing was changed, because that endpoint leads to another bucket, or a copy. To move the data, use a standby and a switchover")
 	}
 	return err

@@ -178,11 +178,13 @@ func (c coordinator) heartbeat() func(context.Context) error {
 		}
 		ctx, cancel := context.WithTimeout(ctx, founding.HeartbeatEvery)
 		defer cancel()
+		began := time.Now()
 		if err = c.hints.beat(ctx, v, c.self); err == nil && !slices.Equal(v.Machines, saved.Machines) {
 			err = c.hints.bucket.SaveMachines(ctx, v.Machines)
 		}
 		if err == nil {
 			saved, last = v, time.Now()
+			err = roster.RecordHeartbeat(ctx, c.local.Client, began)
 		}
 		return err
 	}

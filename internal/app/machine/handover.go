@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"slices"
 	"sync"
 	"time"
 
@@ -13,6 +14,7 @@ import (
 
 	"github.com/redoubtdb/redoubt/control/agent"
 	"github.com/redoubtdb/redoubt/control/fleet"
+	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/app/admin"
 	"github.com/redoubtdb/redoubt/internal/app/machine/home"
 	"github.com/redoubtdb/redoubt/internal/app/machine/roster"
@@ -22,8 +24,13 @@ import (
 // drainTimeout is how long a machine that is being removed waits for its primaries to get successors.
 const drainTimeout = time.Minute
 
-// handOver fails over the primaries on a host.
-func handOver(ctx context.Context, etcd *clientv3.Client, host string, log *slog.Logger) error {
+// awaitsRepair reports whether a failover would choose between two versions of a shard's data, which is the operator's decision.
+func awaitsRepair(nodes []etcdfence.NodeInfo) bool {
+	return slices.ContainsFunc(nodes, func(n etcdfence.NodeInfo) bool { return n.Repair.Disputed || n.Repair.Halted })
+}
+
+// handOver fails over the primaries on a host. Unless its nodes are about to stop, it leaves those that await a repair.
+func handOver(ctx context.Context, etcd *clientv3.Client, host string, stopping bool, log *slog.Logger) error {
 	ctx, cancel := context.WithTimeout(ctx, changeTimeout)
 	defer cancel()
 	if _, err := readView(ctx, etcd); err != nil {
@@ -40,7 +47,9 @@ func handOver(ctx context.Context, etcd *clientv3.Client, host string, log *slog
 			shard := admin.Open(clusterlog.Open(etcd, nil, nil, n.Cluster, nil)).Shard(n.Shard)
 			state, err := shard.Fence.State(ctx)
 			if err == nil && state.Leader != nil && state.Leader.NodeID == n.Node {
-				if _, err = shard.Failover(ctx, ""); err == nil {
+				if peers, unknown := shard.Fence.Peers(ctx); !stopping && (unknown != nil || awaitsRepair(peers)) {
+					err = cmp.Or(unknown, errors.New("it stays the primary, because its shard awaits a repair"))
+				} else if _, err = shard.Failover(ctx, ""); err == nil {
 					log.Info("handed over a primary", "node", n.Node)
 				}
 			}
@@ -61,7 +70,7 @@ func (s *supervisor) leave(ctx context.Context) error {
 	if err := retry(ctx, drainTimeout, nil, func(ctx context.Context) error {
 		// Draining gives a shard without replicas a second node.
 		return errors.Join(fleet.Open(s.etcd, fleet.Options{}).Drain(ctx, nil, s.self.Name, true),
-			s.coordinator().resign(ctx), handOver(ctx, s.etcd, s.self.Name, s.log))
+			s.coordinator().resign(ctx), handOver(ctx, s.etcd, s.self.Name, true, s.log))
 	}); err != nil {
 		s.log.Warn("could not hand over everything", "err", err)
 	}
@@ -84,7 +93,7 @@ func (s *supervisor) shutDown(ctx context.Context, cause error) (err error) {
 	removed, restart := errors.Is(cause, ErrRemoved), errors.Is(cause, ErrRestart)
 	if last.Quorum && !removed {
 		// etcd's leader moves first, because primaries follow it.
-		if err := errors.Join(s.coordinator().resign(ctx), handOver(ctx, s.etcd, s.self.Name, s.log)); err != nil {
+		if err := errors.Join(s.coordinator().resign(ctx), handOver(ctx, s.etcd, s.self.Name, s.cfg.StopNodes && !restart, s.log)); err != nil {
 			s.log.Warn("could not hand over everything", "err", err)
 		}
 	}

@@ -17,9 +17,10 @@ import (
 // rotation is what the next step of a rotation is decided from. Every machine runs with its secrets.
 type rotation struct {
 	home.Secrets
-	removed  []string // the IDs of machines
-	clusters []wire.Resource[spec.Cluster]
-	now      time.Time
+	removed    []string // the IDs of machines
+	generation int      // of etcd
+	clusters   []wire.Resource[spec.Cluster]
+	now        time.Time
 }
 
 // allRunning requires an answer from every machine, so that none falls more than one step behind.
@@ -55,7 +56,8 @@ func (in *Installation) settle(ctx context.Context) (r rotation, err error) {
 			return r, err
 		}
 	}
-	if _, r.Secrets, err = in.distribute(ctx, allSettled); err != nil {
+	var s roster.Survey
+	if s, r.Secrets, err = in.distribute(ctx, allSettled); err != nil {
 		return r, err
 	}
 	err = in.write(ctx, func(ctx context.Context) (err error) {
@@ -64,7 +66,7 @@ func (in *Installation) settle(ctx context.Context) (r rotation, err error) {
 		}
 		return err
 	})
-	r.now = time.Now()
+	r.generation, r.now = s.Generation, time.Now()
 	return r, err
 }
 

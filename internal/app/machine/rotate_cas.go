@@ -13,9 +13,13 @@ import (
 	"github.com/redoubtdb/redoubt/internal/etcd/etcdset"
 )
 
-// exposed reports whether a machine that was removed has held the newest CAs.
+// recovered reports whether etcd was replaced since the newest CAs were created. The new one knows neither the earlier
+// removals nor the machines that were lost with the old one.
+func (r rotation) recovered() bool { return r.generation > max(r.CAGeneration, 1) }
+
+// exposed reports whether a machine that is no longer a member may have held the newest CAs.
 func (r rotation) exposed() bool {
-	return slices.ContainsFunc(r.removed, func(id string) bool { return !slices.Contains(r.Excluded, id) })
+	return r.recovered() || slices.ContainsFunc(r.removed, func(id string) bool { return !slices.Contains(r.Excluded, id) })
 }
 
 func (r rotation) trustNewCAs() (next home.Secrets, err error) {
@@ -25,7 +29,7 @@ func (r rotation) trustNewCAs() (next home.Secrets, err error) {
 	if next = r.Secrets; r.exposed() {
 		next.NextKey = "" // that machine may have it
 	}
-	next.Excluded = r.removed
+	next.Excluded, next.CAGeneration = r.removed, r.generation
 	next.NextCAs, err = home.NewAuthorities(r.now)
 	return next, err
 }

@@ -22,6 +22,8 @@ func (r rotation) checkKeyRotation() error {
 		return roster.Refusal("the master key is in KMS, and no machine has held it: rotate it there, and the data keys with `redoubt wal rotate-key`")
 	case r.RotatesCAs():
 		return roster.Refusal("finish the rotation of the CAs first: run `redoubt server rotate ca --confirm`")
+	case r.recovered():
+		return roster.Refusal("servers that were removed or lost before the last recovery have held the CAs, and could obtain the new key with them: run `redoubt server rotate ca` first")
 	case r.exposed():
 		return roster.Refusal("a server that was removed has held the CAs, and could obtain the new key with them: run `redoubt server rotate ca` first")
 	}

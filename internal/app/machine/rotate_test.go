@@ -66,8 +66,11 @@ func TestOrderOfRotations(t *testing.T) {
 	refuse("already had")(r.stageKey(first))
 	take(false, false)(r.stageKey(key))
 
-	r.removed = []string{"a machine with the staged key"}
+	r.generation = 2
+	refuse("last recovery")(r.useKey(key.With(first)))
+	r.generation, r.removed = 1, []string{"a machine with the staged key"}
 	refuse("rotate ca")(r.useKey(key.With(first)))
+	r.generation = 2
 	take(true, false)(r.trustNewCAs())
 	take(false, false)(r.useNewCAs())
 	refuse("--confirm")(r.stageKey(newKeyFile(t)))
@@ -84,6 +87,20 @@ func TestOrderOfRotations(t *testing.T) {
 	take(true, true)(r.useKey(nextKeyFile(r.Secrets)))
 	if f := r.KeyFile(); f.Keys().ID() != key.Keys().ID() || !f.Covers(first) {
 		t.Errorf("the keys are %v", f.Keys().IDs())
+	}
+}
+
+func TestRotationNeedsEveryServer(t *testing.T) {
+	s := answering("a")
+	s.View = voters(1, "a")
+	must(t, allSettled(s, true))
+	s.Machines = voters(1, "a worker").Machines // the quorum does not need it
+	if err := allSettled(s, true); err == nil || !strings.Contains(err.Error(), "worker does not answer") {
+		t.Errorf("got %v", err)
+	}
+	s.Statuses["worker"] = roster.Status{Settings: &roster.Settings{Restart: true}}
+	if err := allSettled(s, true); !roster.IsRefusal(err) {
+		t.Errorf("before its restart: %v", err)
 	}
 }
 

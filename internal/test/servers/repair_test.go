@@ -45,6 +45,9 @@ func TestRepairOnAServer(t *testing.T) {
 	}
 	app.write(a)
 
+	a.Run(0, "server", "restart", "a")
+	contains(t, a.Log(), "it stays the primary")
+
 	step("one command repairs the shard")
 	out := b.Run(0, "repair", "--cluster", "shop", "--keep", "primary")
 	t.Log(out)

@@ -27,6 +27,8 @@ type Amendments struct {
 	JoinCAs []string `json:"join_cas,omitempty"`
 	// Excluded are the IDs of the machines that were removed before the newest CAs were created.
 	Excluded []string `json:"excluded,omitempty"`
+	// CAGeneration is etcd's generation at that time; 0 stands for the first.
+	CAGeneration int `json:"ca_generation,omitempty"`
 
 	// NextKey is the ID of a master key that waits for the operator's confirmation.
 	NextKey string `json:"next_key,omitempty"`
