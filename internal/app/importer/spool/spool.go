@@ -1,9 +1,12 @@
 // Package spool is a pipe whose writer never waits for its reader: what is not read yet lies in
 // temporary files. They have no names, so nothing is left of them however the process ends, and
-// each is given back once it is read.
+// each is given back once it is read. They are encrypted under a key that exists only in this process.
 package spool
 
 import (
+	"crypto/aes"
+	"crypto/cipher"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"io"
@@ -27,6 +30,10 @@ type Spool struct {
 	space   diskspace.Meter
 	unread  int64
 	end     error // what the reader gets after the last byte
+
+	// Each byte is written once and read once, in order, so one key stream covers all files.
+	encrypt, decrypt cipher.Stream
+	sealed           []byte
 }
 
 type file struct {
@@ -39,6 +46,10 @@ type file struct {
 func New(dir string) *Spool {
 	s := &Spool{dir: dir, fileSize: 128 << 20, space: diskspace.Meter{Dir: dir}}
 	s.changed.L = &s.mu
+	key, iv := make([]byte, 32), make([]byte, aes.BlockSize)
+	rand.Read(key)
+	block, _ := aes.NewCipher(key) // the key's size is valid
+	s.encrypt, s.decrypt = cipher.NewCTR(block, iv), cipher.NewCTR(block, iv)
 	return s
 }
 
@@ -63,8 +74,12 @@ func (s *Spool) Write(p []byte) (int, error) {
 	if err := s.space.Grow(int(max(0, f.written+int64(len(p))-f.size))); err != nil {
 		return 0, fmt.Errorf("%w: %w", ErrDisk, err)
 	}
-	if _, err := f.WriteAt(p, f.written); err != nil {
-		return 0, fmt.Errorf("%w: %w", ErrDisk, err)
+	s.sealed = append(s.sealed[:0], p...)
+	s.encrypt.XORKeyStream(s.sealed, s.sealed)
+	if _, err := f.WriteAt(s.sealed, f.written); err != nil {
+		s.end = fmt.Errorf("%w: %w", ErrDisk, err) // the key stream has advanced, so nothing can follow
+		s.changed.Signal()
+		return 0, s.end
 	}
 	f.written += int64(len(p))
 	f.size = max(f.size, f.written)
@@ -88,6 +103,7 @@ func (s *Spool) Read(p []byte) (int, error) {
 	if err != nil {
 		return 0, fmt.Errorf("%w: %w", ErrDisk, err)
 	}
+	s.decrypt.XORKeyStream(p[:n], p[:n])
 	f.read += int64(n)
 	s.unread -= int64(n)
 	switch {

@@ -33,3 +33,25 @@ func TestKeepsOrderAndLeavesNothing(t *testing.T) {
 		t.Errorf("%d files have names, %d are open", len(named), len(s.files))
 	}
 }
+
+func TestFilesAreEncrypted(t *testing.T) {
+	const secret = "a value of the source"
+	seen := map[string]bool{secret: true}
+	for range 2 {
+		s := New(t.TempDir())
+		defer s.Close()
+		for range 2 { // the second overwrites the first
+			b := []byte(secret)
+			if _, err := s.Write(b); err != nil {
+				t.Fatal(err)
+			}
+			if _, err := s.files[0].ReadAt(b, 0); err != nil || seen[string(b)] {
+				t.Fatalf("the file has %q: %v", b, err)
+			}
+			seen[string(b)] = true
+			if _, err := io.ReadFull(s, b); err != nil || string(b) != secret {
+				t.Fatalf("read %q: %v", b, err)
+			}
+		}
+	}
+}
