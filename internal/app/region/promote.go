@@ -44,7 +44,11 @@ func (r *Region) PlanPromotion(ctx context.Context) (*Plan, error) {
 	if _, err := pairing.Promote(o.View); err != nil {
 		return nil, err
 	}
-	return r.plan(ctx, o.View)
+	p, err := r.plan(ctx, o.View)
+	if err == nil {
+		p.Findings = append(p.Findings, repairWarnings(ctx, r.cfg.Cluster, o.View.Shards)...)
+	}
+	return p, err
 }
 
 func (r *Region) plan(ctx context.Context, v pairing.View) (*Plan, error) {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/redoubtdb/redoubt/internal/storage/clusterlog"
 	"github.com/redoubtdb/redoubt/internal/storage/region/pairing"
+	"github.com/redoubtdb/redoubt/internal/storage/region/pairing/fitness"
 	"github.com/redoubtdb/redoubt/internal/storage/verdict"
 	"github.com/redoubtdb/redoubt/snapshot"
 )
@@ -67,4 +68,19 @@ func checkRepairsVerified(ctx context.Context, c *clusterlog.Cluster, shards []p
 		}
 		return err
 	})
+}
+
+// repairWarnings names the repairs that a promoted standby might serve without. They must not delay a promotion.
+func repairWarnings(ctx context.Context, c *clusterlog.Cluster, shards []pairing.Shard) fitness.Findings {
+	warnings := make(fitness.Findings, len(shards))
+	_ = inParallel(len(shards), func(i int) error { // each error is a warning
+		if shards[i].Mode == pairing.ModeAbsent { // its nodes will load the newest snapshot
+			return nil
+		}
+		if err := checkRepairsVerified(ctx, c, shards[i:i+1]); err != nil {
+			warnings[i] = fitness.Finding{Severity: fitness.Warning, Message: "this region may serve data that a repair has rejected: " + err.Error()}
+		}
+		return nil
+	})
+	return slices.DeleteFunc(warnings, func(w fitness.Finding) bool { return w.Message == "" })
 }

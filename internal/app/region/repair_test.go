@@ -1,6 +1,7 @@
 package region
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 	"time"
@@ -37,6 +38,9 @@ func TestSwitchoverWaitsUntilTheStandbyHasARepair(t *testing.T) {
 		status, err := b.Status(b.ctx)
 		if b.must(err); status.Phase != pairing.Following || !strings.Contains(status.Waiting, "--keep log") {
 			a.t.Fatalf("the standby is %+v", status)
+		}
+		if p, err := b.PlanPromotion(b.ctx); err != nil || !strings.Contains(fmt.Sprint(p.Findings), "a repair has rejected") {
+			a.t.Fatalf("a promotion: %+v, %v", p, err)
 		}
 		a.set("meanwhile")
 		repair(b, etcdfence.KeepLog)
