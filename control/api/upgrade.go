@@ -2,7 +2,6 @@ package api
 
 import (
 	"cmp"
-	"encoding/json"
 	"errors"
 
 	"github.com/redoubtdb/redoubt/control/spec"
@@ -36,8 +35,10 @@ func (a *API) finalizeUpgrade(r *request) (reply, error) {
 	if err != nil {
 		return reply{}, spec.Problems{{Path: "after", Message: err.Error()}}
 	}
-	if res != nil && after == 0 && rollingBack(res) {
-		return reply{}, spec.Problems{{Path: "engine_version", Message: "the rollback to " + res.Spec.EngineVersion + " is unfinished: wait for it, or set the newer version again"}}
+	if res != nil && after == 0 {
+		if err := spec.CheckFinalization(res.Spec.EngineVersion, res.Status); err != nil {
+			return reply{}, err
+		}
 	}
 	r.changes(nil, in)
 	done, err := admin.FinalizeUpgrade(r.Context(), a.etcd, name, etcdfence.OpenCluster(a.etcd, name, etcdfence.Options{Logger: a.log}), after)
@@ -45,18 +46,4 @@ func (a *API) finalizeUpgrade(r *request) (reply, error) {
 		err = spec.Problems{{Path: "engine_version", Message: err.Error()}}
 	}
 	return ok(wire.Finalization(done)), err
-}
-
-// rollingBack reports whether a node runs a newer engine than its cluster asks for.
-func rollingBack(c *wire.Resource[spec.Cluster]) bool {
-	var status spec.ClusterStatus
-	_ = json.Unmarshal(c.Status, &status) // a new cluster has none
-	for _, shard := range status.Shards {
-		for _, n := range shard.Nodes {
-			if len(spec.CheckEngineFloor(n.Engine, c.Spec.EngineVersion)) > 0 {
-				return true
-			}
-		}
-	}
-	return false
 }

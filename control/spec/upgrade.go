@@ -1,6 +1,9 @@
 package spec
 
-import "fmt"
+import (
+	"encoding/json"
+	"fmt"
+)
 
 // Values of Cluster.UpgradePolicy.
 const (
@@ -30,6 +33,20 @@ func (s *ClusterStatus) CheckEngine(next string) Problems {
 		return p
 	case u.RollbackObstacle != "":
 		return Problems{{Path: "engine_version", Message: fmt.Sprintf("cannot be rolled back to %s: %s", next, u.RollbackObstacle)}}
+	}
+	return nil
+}
+
+// CheckFinalization refuses a finalization while a cluster's stored status has a node with a newer engine than it asks for.
+func CheckFinalization(asked string, stored json.RawMessage) error {
+	var status ClusterStatus
+	_ = json.Unmarshal(stored, &status) // a new cluster has none
+	for _, shard := range status.Shards {
+		for _, n := range shard.Nodes {
+			if len(CheckEngineFloor(n.Engine, asked)) > 0 {
+				return Problems{{Path: "engine_version", Message: "the rollback to " + asked + " is unfinished: wait for it, or set the newer version again"}}
+			}
+		}
 	}
 	return nil
 }

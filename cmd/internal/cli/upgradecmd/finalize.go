@@ -13,9 +13,12 @@ import (
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/target"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/usage"
 	apiclient "github.com/redoubtdb/redoubt/control/client"
+	"github.com/redoubtdb/redoubt/control/spec"
+	"github.com/redoubtdb/redoubt/control/store"
 	"github.com/redoubtdb/redoubt/control/wire"
 	"github.com/redoubtdb/redoubt/internal/app/admin"
 	"github.com/redoubtdb/redoubt/internal/base/moment"
+	"github.com/redoubtdb/redoubt/internal/etcd/etcderr"
 )
 
 const finalizeTimeout = 30 * time.Second
@@ -71,6 +74,23 @@ func finalize(ctx context.Context, s *target.Session, after time.Duration) (*wir
 		}
 		return done, err
 	}
+	if after == 0 {
+		if err := checkRollback(ctx, s); err != nil {
+			return nil, err
+		}
+	}
 	done, err := admin.FinalizeUpgrade(ctx, s.Etcd, s.Conn.Cluster, s.Fence().Cluster, after)
 	return (*wire.Finalization)(&done), err
+}
+
+// checkRollback is the API's check, for a managed cluster that is finalized through etcd. A user that may read only its
+// cluster's keys cannot tell; the control plane then abandons the rollback.
+func checkRollback(ctx context.Context, s *target.Session) error {
+	c, err := store.Attach(s.Etcd, store.Options{}).Clusters.Get(ctx, s.Conn.Cluster)
+	if errors.Is(err, store.ErrNotFound) || etcderr.Denied(err) {
+		return nil
+	} else if err != nil {
+		return err
+	}
+	return spec.CheckFinalization(c.Spec.EngineVersion, c.Status)
 }
