@@ -40,6 +40,7 @@
 //	unannounced-tokens/<id>      a --bootstrap token, until it is in the audit log
 //	deletions/<cluster>/...      objects that are being deleted (package backup)
 //	state                        the record of the copy in object storage (package internal/app/recovery/controlstate)
+//	findings/<name>              what the leader has found wrong (package internal/app/health)
 //	ca/<cluster>                 the certificate authority of a cluster with TLS
 //
 // Package internal/etcd/etcdauth defines the permissions on these keys.

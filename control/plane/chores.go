@@ -23,7 +23,6 @@ const (
 func (p *Plane) chores(ctx context.Context) {
 	var all sync.WaitGroup
 	defer all.Wait()
-	all.Go(func() { p.compareEtcds(ctx) })
 	if p.cfg.Metrics != nil {
 		all.Go(func() { p.publishTokenMetrics(ctx) })
 		all.Go(func() { p.publishMirrorMetrics(ctx) })

@@ -2,33 +2,56 @@ package plane
 
 import (
 	"context"
+	"slices"
+	"strings"
+	"time"
 
+	"github.com/redoubtdb/redoubt/control/reconcile"
+	"github.com/redoubtdb/redoubt/internal/app/health"
 	"github.com/redoubtdb/redoubt/internal/base/backoff"
 	"github.com/redoubtdb/redoubt/internal/etcd/etcdhash"
 	"github.com/redoubtdb/redoubt/internal/etcd/etcdset"
 )
 
+// recompareEvery follows a difference, so that its condition clears soon after the member is replaced.
+const recompareEvery = time.Minute
+
 // compareEtcds compares the members of each etcd cluster until ctx ends. The nodes' etcd role does not allow that.
-func (p *Plane) compareEtcds(ctx context.Context) {
+func (p *Plane) compareEtcds(ctx context.Context, f reconcile.Fence) {
 	gauge := etcdhash.ControlGauge()
 	if p.cfg.Metrics != nil {
 		p.cfg.Metrics.MustRegister(gauge)
 		defer p.cfg.Metrics.Unregister(gauge)
 	}
-	var differed map[string]bool
-	for backoff.Sleep(ctx, etcdhash.Every) == nil {
-		etcds, err := etcdset.List(ctx, p.cfg.Etcd)
-		if err != nil {
-			continue // the reconciler reports that etcd is unavailable
+	var found health.ControlFindings // a former leader's
+	p.until(ctx, "cannot read the health findings", func(ctx context.Context) (err error) {
+		found, err = health.ReadControlFindings(ctx, p.cfg.Etcd)
+		return err
+	})
+	for differing := found.Differing; ; {
+		wait := etcdhash.Every
+		if gauge.Set(float64(len(differing))); len(differing) > 0 {
+			wait = recompareEvery
 		}
-		differ := map[string]bool{}
-		for _, e := range etcds {
-			etcd, err := etcdset.Client(ctx, p.cfg.Etcd, e.Name)
-			if err != nil && differed[e.Name] || err == nil && etcdhash.Differs(ctx, etcd, p.cfg.Logger.With("etcd", e.Name), differed[e.Name]) {
-				differ[e.Name] = true
-			}
+		if backoff.Sleep(ctx, wait) != nil {
+			return
 		}
-		differed = differ
-		gauge.Set(float64(len(differ)))
+		differing = p.differingEtcds(ctx, differing)
+		p.recordFinding(ctx, f, health.DifferingKey, strings.Join(differing, " "))
 	}
+}
+
+// differingEtcds keeps the last result for a cluster that it cannot compare.
+func (p *Plane) differingEtcds(ctx context.Context, last []string) (names []string) {
+	etcds, err := etcdset.List(ctx, p.cfg.Etcd)
+	if err != nil {
+		return last // the reconciler reports that etcd is unavailable
+	}
+	for _, e := range etcds {
+		etcd, err := etcdset.Client(ctx, p.cfg.Etcd, e.Name)
+		if differed := slices.Contains(last, e.Name); err != nil && differed || err == nil && etcdhash.Differs(ctx, etcd, p.cfg.Logger.With("etcd", e.Name), differed) {
+			names = append(names, e.Name)
+		}
+	}
+	return names
 }

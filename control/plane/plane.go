@@ -123,6 +123,8 @@ func (p *Plane) Reconcile(ctx context.Context) error {
 		ctx, cancel := context.WithCancel(ctx)
 		defer cancel()
 		chores.Go(func() { p.chores(ctx) })
+		chores.Go(func() { p.compareEtcds(ctx, f) })
+		chores.Go(func() { p.reportHalts(ctx, f) })
 		err := p.unlessHalted(ctx, func(ctx context.Context) error { return p.manage(ctx, f) })
 		if ctx.Err() == nil {
 			p.cfg.Logger.Error("the reconciler stopped", "err", err)

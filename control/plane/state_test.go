@@ -3,12 +3,16 @@ package plane
 import (
 	"context"
 	"errors"
+	"sync"
 	"testing"
 	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/redoubtdb/redoubt/control/reconcile"
+	"github.com/redoubtdb/redoubt/internal/app/health"
 	"github.com/redoubtdb/redoubt/internal/app/recovery/controlstate"
+	"github.com/redoubtdb/redoubt/internal/base/backoff"
 	"github.com/redoubtdb/redoubt/internal/test/keytest"
 	"github.com/redoubtdb/redoubt/internal/test/stores"
 	"github.com/redoubtdb/redoubt/s3segments"
@@ -41,6 +45,20 @@ func TestLeaderHaltsWhenEtcdLosesTheState(t *testing.T) {
 	}
 	if _, err := (savedResources{resources{Store: p.store}, p.cfg.State}).Cluster(ctx, "shop"); !errors.Is(err, controlstate.ErrHalted) {
 		t.Errorf("a pass over a cluster: %v", err)
+	}
+	var reporter sync.WaitGroup
+	defer reporter.Wait()
+	defer cancel()
+	fence := reconcile.Fence{Key: "absent"}
+	p.recordFinding(ctx, fence, health.DifferingKey, "main")
+	reporter.Go(func() { p.reportHalts(ctx, fence) })
+	for found := (health.ControlFindings{}); found.Halted == "" || len(found.Differing) != 1; found = health.GatherHosts(ctx, etcd).Control {
+		if backoff.Sleep(ctx, 10*time.Millisecond) != nil {
+			t.Fatalf("health has %+v", found)
+		}
+	}
+	if differing := p.differingEtcds(ctx, []string{"main"}); len(differing) > 0 {
+		t.Errorf("%v still differ", differing)
 	}
 	brief, cancel := context.WithTimeout(ctx, haltPoll)
 	defer cancel()

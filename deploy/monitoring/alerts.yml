@@ -122,8 +122,8 @@ groups:
         annotations:
           summary: "The data in the memory of {{ $labels.cluster }} differs from its log, and a primary may be wrong"
           description: >-
-            Do not restart nodes or fail over. Run `redoubt verify` to name the keys, then choose the data
-            to keep with `redoubt repair`.
+            Do not restart nodes or fail over. Run `redoubt verify --cluster {{ $labels.cluster }}` to name the keys,
+            then choose the data to keep with `redoubt repair`.
           runbook: docs/operating/monitoring.md#redoubtprimarydiffers
 
       - alert: RedoubtVerificationOverdue
@@ -133,8 +133,8 @@ groups:
         annotations:
           summary: "The memory of {{ $labels.cluster }} has not been verified for two intervals"
           description: >-
-            Run `redoubt status`, which shows why the last attempt gave no result. Remove the cause, then
-            run `redoubt verify`.
+            Run `redoubt status --cluster {{ $labels.cluster }}`, which shows why the last attempt gave no result.
+            Remove the cause, then run `redoubt verify --cluster {{ $labels.cluster }}`.
           runbook: docs/operating/monitoring.md#redoubtverificationoverdue
 
       - alert: RedoubtLogIncomplete

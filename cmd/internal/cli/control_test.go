@@ -155,6 +155,9 @@ func controlsClusters(t *testing.T, etcd *clientv3.Client) {
 	if err := json.Unmarshal([]byte(out), &r); err != nil || r.Version != 2 || r.Spec.NumReplicasPerShard != 0 || r.Spec.TLSEnabled || strings.Join(r.Spec.Zones, "") != "ab" {
 		t.Errorf("%v: %s", err, out)
 	}
+	if out := mustCLI(t, "cluster", "ls", "--json"); !strings.Contains(out, `"health": "`) || !strings.Contains(out, `"spec": {`) {
+		t.Errorf("cluster ls --json: %s", out)
+	}
 	if out := mustCLI(t, "cluster", "ls"); !strings.Contains(out, "main  requested") && !strings.Contains(out, "main  creating") {
 		t.Errorf("clusters:\n%s", out)
 	}

@@ -268,7 +268,7 @@ func (r repairRun) confirm(ctx context.Context) error {
 	case st.halted() != nil:
 		return errors.New("after the repair, " + quarantineText(r.cluster.Name, *st.halted()))
 	case st.differs():
-		return errors.New("the data still differs after the repair; see `redoubt verify`")
+		return errors.New(verdict.NameCluster("the data still differs after the repair; see `redoubt verify`", r.cluster.Name))
 	}
 	return nil
 }

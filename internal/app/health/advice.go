@@ -24,6 +24,8 @@ var remedies = map[string]struct {
 	condition.VoterDown:           {doctor.AreaEtcd, "Read `journalctl -u redoubt-server` on {machine}, and check its disk and its network."},
 	condition.AgentDown:           {doctor.AreaMachines, "Read `journalctl -u redoubt-server` on {machine}, then run `redoubt server restart {machine}`."},
 	condition.NoControlPlane:      {doctor.AreaMachines, "If that lasts, read the log of a server or control plane."},
+	condition.ControlPlaneHalted:  {doctor.AreaMachines, "Leave the nodes running. `redoubt recover --all --dry-run` shows what a recovery would do."},
+	condition.EtcdMembersDiffer:   {doctor.AreaEtcd, "`redoubt doctor` shows each member's hash. Replace the member that differs: for a server, run `redoubt server remove NAME`, and join it again."},
 	condition.DiskSpace:           {doctor.AreaDisks, "Free up space on {machine}, or enlarge the disk. Do not delete anything in etcd's directory."},
 	condition.EtcdSpace:           {doctor.AreaEtcd, "Make sure that logs reach the bucket. Otherwise " + raiseQuota},
 	condition.QuotaTooSmall:       {doctor.AreaEtcd, "Lower head-limit in the parameter groups, or " + raiseQuota},

@@ -8,6 +8,7 @@ import (
 
 	"github.com/redoubtdb/redoubt/control/wire"
 	"github.com/redoubtdb/redoubt/internal/base/bytesize"
+	"github.com/redoubtdb/redoubt/internal/storage/verdict"
 	"github.com/redoubtdb/redoubt/internal/telemetry/condition"
 )
 
@@ -31,9 +32,7 @@ func Derive(f Facts) wire.Health {
 	case f.Fleet.Err != nil:
 		all.in("clusters").add(condition.ReportMissing, unknown, "the clusters cannot be read from etcd: %v", f.Fleet.Err)
 	default:
-		if !f.Fleet.Elected {
-			all.add(condition.NoControlPlane, warning, "no control plane is the leader, so failed nodes are not replaced and no backups are taken")
-		}
+		all.checkControlPlane(f.Fleet)
 		for _, c := range f.Fleet.Clusters {
 			subject{health: &h, cluster: c.Spec.Name}.checkCluster(c)
 		}
@@ -72,7 +71,7 @@ func (s subject) add(code string, severity wire.Severity, format string, args ..
 func (s subject) advise(code string, severity wire.Severity, message, advice string) {
 	s.health.Conditions = append(s.health.Conditions, wire.Condition{
 		Code: code, Severity: severity, Cluster: s.cluster, Machine: s.machine, Part: s.part,
-		Message: message, Advice: complete(advice, s.cluster, s.machine),
+		Message: verdict.NameCluster(message, s.cluster), Advice: complete(advice, s.cluster, s.machine),
 	})
 }
 

@@ -83,6 +83,8 @@ func TestDerive(t *testing.T) {
 		{"dead member", "warning VoterDown a", func(f *fixture) { f.machine.Serving = false }},
 		{"waiting", "warning MachineNotReady a", func(f *fixture) { f.machine.Problem = "x" }},
 		{"dead agent", "warning AgentDown a", func(f *fixture) { delete(f.Fleet.Hosts, "a") }},
+		{"halted", "critical ControlPlaneHalted", func(f *fixture) { f.Fleet.Control.Halted = "why" }},
+		{"corrupt member", "critical EtcdMembersDiffer", func(f *fixture) { f.Fleet.Control.Differing = []string{"main"} }},
 		{"no control plane", "warning NoControlPlane", func(f *fixture) { f.Fleet.Elected = false }},
 		{"older server", "unknown ReportMissing a", func(f *fixture) { f.machine.Vitals = nil }},
 		{"old measurement", "unknown ReportMissing a", func(f *fixture) { f.machine.Vitals.Age = time.Minute }},

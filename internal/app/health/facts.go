@@ -73,6 +73,7 @@ type Vitals struct {
 type Fleet struct {
 	Err      error // why nothing else is known
 	Elected  bool  // a control plane is the leader
+	Control  ControlFindings
 	Hosts    map[string]spec.Host
 	Clusters []Cluster
 }

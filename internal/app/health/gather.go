@@ -92,6 +92,9 @@ func readFleet(ctx context.Context, etcd *clientv3.Client) (*Fleet, error) {
 		}
 	}
 	f := &Fleet{Elected: candidates.Count > 0, Hosts: hosts.Hosts}
+	if f.Control, err = ReadControlFindings(ctx, etcd); err != nil {
+		return nil, err
+	}
 	for _, r := range clusters {
 		name := r.Spec.Name
 		c := Cluster{Spec: r.Spec, Created: r.Created, Deleting: r.Deleting != nil, Backups: backups[name], Certificates: certificatesOf(name, hosts)}

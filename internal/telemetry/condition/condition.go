@@ -12,6 +12,8 @@ const (
 	VoterDown          = "VoterDown"
 	AgentDown          = "AgentDown"
 	NoControlPlane     = "NoControlPlane"
+	ControlPlaneHalted = "ControlPlaneHalted"
+	EtcdMembersDiffer  = "EtcdMembersDiffer"
 	DiskSpace          = "DiskSpace"
 	EtcdSpace          = "EtcdSpace"
 	QuotaTooSmall      = "QuotaTooSmall"

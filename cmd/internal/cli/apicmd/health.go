@@ -27,3 +27,20 @@ func addHealth(rows [][]string, h wire.Health, of healthOf) {
 		rows[i+1] = append(row, describe.Health(of(h, row[0])))
 	}
 }
+
+// checked is a resource in a JSON list.
+type checked[S any] struct {
+	wire.Resource[S]
+	Health     wire.Severity    `json:"health"`
+	Conditions []wire.Condition `json:"conditions,omitempty"`
+}
+
+// withHealth is addHealth for the resources of such a table.
+func withHealth[S any](all []wire.Resource[S], rows [][]string, h wire.Health, of healthOf) []checked[S] {
+	list := make([]checked[S], len(all))
+	for i, r := range all {
+		state, conditions := of(h, rows[i+1][0])
+		list[i] = checked[S]{r, state, conditions}
+	}
+	return list
+}

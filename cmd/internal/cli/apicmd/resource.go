@@ -75,10 +75,13 @@ func (r *resourceCommands[In, Out]) list() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		if r.health == nil || *a.JSON {
+		if r.health == nil {
 			return r.printList(cmd.OutOrStdout(), all, *a.JSON)
 		}
 		rows := r.table(all)
+		if *a.JSON {
+			return output.JSON(cmd.OutOrStdout(), withHealth(all, rows, readHealth(cmd.Context(), c), r.health))
+		}
 		addHealth(rows, readHealth(cmd.Context(), c), r.health)
 		return output.Table(cmd.OutOrStdout(), rows)
 	})

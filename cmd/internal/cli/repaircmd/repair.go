@@ -15,6 +15,7 @@ import (
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/usage"
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/app/admin"
+	"github.com/redoubtdb/redoubt/internal/storage/verdict"
 )
 
 var actions = map[string]etcdfence.RepairAction{"primary": etcdfence.KeepPrimary, "log": etcdfence.KeepLog}
@@ -64,12 +65,12 @@ the command. In a sharded cluster, name the shard with --shard.
 		case *asJSON:
 			return errors.Join(err, output.JSON(cmd.OutOrStdout(), r))
 		}
-		return errors.Join(err, printResult(cmd.OutOrStdout(), r, *keep))
+		return errors.Join(err, printResult(cmd.OutOrStdout(), r, s.Conn.Cluster, *keep))
 	})
 	return cmd
 }
 
-func printResult(w io.Writer, r admin.RepairResult, keep string) error {
+func printResult(w io.Writer, r admin.RepairResult, cluster, keep string) error {
 	if r.Node == "" {
 		_, err := fmt.Fprintf(w, "Found no difference between the primary of shard %d and its log; nothing was changed.\n", r.Shard)
 		return err
@@ -89,7 +90,7 @@ func printResult(w io.Writer, r admin.RepairResult, keep string) error {
 	add(r.Saved == "" && r.Changed, "saved", "nothing: the other version no longer exists")
 	add(r.Skipped > 0, "skipped", fmt.Sprintf("the log's version lacks effects of %s, which cannot be applied; %s has logged their numbers", output.Plural(int64(r.Skipped), "entry", "entries"), r.Node))
 	add(r.Snapshot != "", "snapshot", r.Snapshot)
-	add(r.Snapshot != "" && r.Changed, "standby", "if there is one, run `redoubt repair --keep log` there once it has that snapshot")
+	add(r.Snapshot != "" && r.Changed, "standby", verdict.NameCluster(fmt.Sprintf("if there is one, run `redoubt repair --keep log --shard %d` there once it has that snapshot", r.Shard), cluster))
 	add(len(r.Restart) > 0, "restart", strings.Join(r.Restart, ", ")+": older versions keep the rejected data until you restart them")
 	return output.Details(w, rows)
 }

@@ -21,6 +21,7 @@ import (
 	"github.com/redoubtdb/redoubt/internal/base/bytesize"
 	"github.com/redoubtdb/redoubt/internal/base/printable"
 	"github.com/redoubtdb/redoubt/internal/crypto/keyring"
+	"github.com/redoubtdb/redoubt/internal/storage/verdict"
 )
 
 // doctorOptions are the flags of `redoubt doctor`.
@@ -147,6 +148,9 @@ func (o *doctorOptions) examine(cmd *cobra.Command, t *target.Target) (report do
 		report, err = o.examineInstallation(ctx, s, subject)
 	} else {
 		report, err = doctor.Examine(ctx, subject, o.Options)
+		for i, f := range report {
+			report[i].Text, report[i].Do = verdict.NameCluster(f.Text, conn.Cluster), verdict.NameCluster(f.Do, conn.Cluster)
+		}
 	}
 	if p.Done(); !t.NoCluster {
 		s.NoteScope(cmd, target.AllUnlessSet)
