@@ -110,7 +110,7 @@ func (l *logCopier) copyBase(ctx context.Context, s *shardLog, publish publisher
 		if err != nil || part.Position.Seq <= s.end.Seq {
 			return err
 		}
-		if err := l.copyBaseOnce(ctx, m, publish); unusable(err) {
+		if err := unlessStaged(l.copyBaseOnce(ctx, m, publish)); unusable(err) {
 			l.log.Warn("skipping a snapshot", "err", err)
 			continue
 		} else if err != nil {
@@ -142,5 +142,5 @@ func (l *logCopier) copyTombstone(ctx context.Context, s *shardLog, publish publ
 	if err != nil {
 		return true, err
 	}
-	return true, publish(ctx, o)
+	return true, unlessStaged(publish(ctx, o))
 }

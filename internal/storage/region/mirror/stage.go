@@ -1,6 +1,7 @@
 package mirror
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -19,6 +20,16 @@ const (
 	stageReuse     = 24 * time.Hour
 	stageAbandoned = 7 * stageReuse
 )
+
+// errStaged is a publisher's result for an object that cannot be read under its own key yet.
+var errStaged = errors.New("the object is staged")
+
+func unlessStaged(err error) error {
+	if errors.Is(err, errStaged) {
+		return nil
+	}
+	return err
+}
 
 // staged names uploaded objects that are only consistent together. A catalog commits all of them at once.
 type staged struct {
@@ -66,12 +77,12 @@ func (l *logCopier) nextStage() *stage {
 	return l.stage
 }
 
-// add stages a manifest or a tombstone. It may be called concurrently.
+// add stages a manifest or a tombstone, and returns errStaged. It may be called concurrently.
 func (s *stage) add(ctx context.Context, o *object) error {
 	s.mu.Lock()
 	s.Keys = append(s.Keys, o.Key)
 	s.mu.Unlock()
-	return s.folder.Put(ctx, o.Key, o.Body, s3segments.PutOptions{Metadata: o.Metadata})
+	return cmp.Or(s.folder.Put(ctx, o.Key, o.Body, s3segments.PutOptions{Metadata: o.Metadata}), errStaged)
 }
 
 func (s *stage) addSegment(ctx context.Context, v *s3segments.Verified) error {
@@ -94,7 +105,7 @@ func (l *logCopier) copyBaseOnce(ctx context.Context, m *snapshot.Manifest, publ
 			l.bases = map[string]*object{}
 		}
 		err := publish(ctx, manifest)
-		if err == nil {
+		if errors.Is(err, errStaged) {
 			l.bases[id] = manifest
 		}
 		return err

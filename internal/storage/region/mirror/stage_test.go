@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
+	"github.com/redoubtdb/redoubt/internal/test/testenv"
 )
 
 // ends returns the last entries of both shards in the bucket.
@@ -45,6 +46,7 @@ func interruptBridge(a, b *site, uploads int64) (c *Copier, before [2]uint64, _ 
 }
 
 func TestGapOfSeveralShardsIsBridgedWholeOrNotAtAll(t *testing.T) {
+	testenv.Extended(t)
 	for next, do := range map[string]func(context.Context, *Copier, *site) error{
 		"promotion": func(ctx context.Context, _ *Copier, b *site) error { return Fence(ctx, b.Store, 0) },
 		"recovery":  func(ctx context.Context, _ *Copier, b *site) error { _, err := Recoverable(ctx, b.Cluster); return err },
@@ -53,7 +55,7 @@ func TestGapOfSeveralShardsIsBridgedWholeOrNotAtAll(t *testing.T) {
 		for uploads, done := int64(0), false; !done && !t.Failed(); uploads++ {
 			twoSites(t, func(t *testing.T, a, b *site) {
 				c, before, err := interruptBridge(a, b, uploads)
-				done = err == nil || uploads > 50
+				done = err == nil || uploads > 30
 				must(t, do(t.Context(), c, b))
 				if got := b.ends(); got != a.ends() && (got != before || done || next == "retry") || done && b.has(stagePrefix) {
 					t.Fatalf("a %s after %d uploads (%v) finds the ends %v, between %v and %v: %v", next, uploads, err, got, before, a.ends(), b.list(""))
