@@ -93,6 +93,7 @@ func (tf *terraform) asks(h *hosts, p *cluster.Control) {
 // The laptop example makes a cluster that a user of it can use; another number of
 // replicas is applied in place; its end leaves a snapshot.
 func TestTerraformRunsClusters(t *testing.T) {
+	testenv.Exhaustive(t) // TestDevWithTerraform applies the same example
 	const password = "only for this test"
 	h := startHosts(t, 3, nil)
 	example, err := os.ReadFile(filepath.Join(testenv.Root(t), "terraform", "examples", "laptop", "main.tf"))

@@ -118,7 +118,7 @@ func TestIdleRequests(t *testing.T) {
 }
 
 func TestIdleRequestsWithEncryption(t *testing.T) {
-	testenv.Extended(t)
+	testenv.Exhaustive(t)
 	key := keytest.File(t)
 	simulate(t, func(t *testing.T, s *shard) {
 		sealWrite(s.startThree(key)[0])

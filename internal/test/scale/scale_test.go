@@ -81,7 +81,7 @@ func TestIdleCostOfAShardDoesNotGrow(t *testing.T) {
 }
 
 func TestCostOfAShard(t *testing.T) {
-	testenv.Extended(t)
+	testenv.Exhaustive(t)
 	c := run(t, *shardsFlag)
 	table := fmt.Sprintf("%-16s %12s %12s\n", "per shard", "idle", "busy")
 	for _, unit := range slices.Sorted(maps.Keys(c.idle)) {

@@ -16,7 +16,7 @@ import (
 )
 
 func TestShardedSimulationOnThreeEtcds(t *testing.T) {
-	testenv.Extended(t)
+	testenv.Exhaustive(t)
 	onThree := func(seed uint64) plan {
 		p := newShardedPlan(seed)
 		p.etcds = []string{"b", "c"}

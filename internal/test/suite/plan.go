@@ -42,9 +42,15 @@ var plan = []rule{
 	{pkg: "internal/test/faults/workload", tests: "TestModels.*", kind: compute},
 	{pkg: "internal/test/faults/workload", raceLater: true},
 
+	// The race detector makes these five to ten times slower, and other tests run the same goroutines with it.
+	{pkg: "internal/app/dev", tests: "TestShardedDev|TestDirectoryCopiedIntoShards", raceLater: true},
+	{pkg: "internal/app/restore", tests: "TestEveryMomentOfAMoveHasEveryKeyOnce", raceLater: true},
+	{pkg: "snapshot", tests: "TestRandomMoments", raceLater: true},
+	{pkg: "node/internal/server", tests: "TestWholePipelineBeforeTheFirstReply", raceLater: true},
+
 	// The slowest of the default.
-	// TestLargeElements runs the code of TestLargeValues with the race detector. The other two have one client.
-	{pkg: "node", tests: "TestLargeValues|TestUsageEqualRedis|TestACLEqualsRedis", kind: servers},
+	// TestLargeElements runs the code of TestLargeValues with the race detector. The others have one client.
+	{pkg: "node", tests: "TestLargeValues|TestUsageEqualRedis|TestACLEqualsRedis|TestParameterGroupsKnowSettings|TestAllOfTheVersionIsThere", kind: servers},
 	{pkg: "node"},
 	{pkg: "cmd/internal/cli", tests: "TestToolsOnEveryLayout", kind: servers}, // one command at a time
 	{pkg: "cmd/internal/cli", raceLater: true},
