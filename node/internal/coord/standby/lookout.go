@@ -22,6 +22,8 @@ const (
 	// lookEvery is the pause between two looks of a primary, and lookTimeout bounds one.
 	lookEvery   = 5 * time.Second
 	lookTimeout = 10 * time.Second
+	// ownEvery is the number of looks for each read of the region's own bucket.
+	ownEvery = 12
 	// startTimeout is the most that an unreachable region delays a node's start.
 	startTimeout = 2 * time.Second
 )
@@ -38,6 +40,8 @@ type Lookout struct {
 	Log     *slog.Logger
 
 	started, failing atomic.Bool
+	looks            atomic.Uint64
+	stored           atomic.Pointer[pairing.Record] // as last read from Own
 }
 
 // AtStart looks once in a node's life, before it can lead. It reports whether it has fenced the shard.
@@ -56,9 +60,9 @@ func (l *Lookout) Run(ctx context.Context, writing func() bool) {
 
 // look gives each of the other buckets the time patience.
 func (l *Lookout) look(ctx context.Context, patience time.Duration) bool {
-	limited, cancel := context.WithTimeout(ctx, patience+lookTimeout)
+	limited, cancel := context.WithTimeout(ctx, patience+2*lookTimeout)
 	defer cancel()
-	own, _, err := pairstore.Published(limited, l.Etcd, l.Cluster)
+	own, err := l.ownRecord(limited)
 	if err != nil || own.Role() == pairing.RoleNone || !own.OwnsLog() {
 		return false // the node reports that etcd is unavailable
 	}
@@ -82,6 +86,22 @@ func (l *Lookout) look(ctx context.Context, patience time.Duration) bool {
 		l.Log.Warn("cannot check whether the other region was promoted", "err", err)
 	}
 	return fenced.Load()
+}
+
+// ownRecord returns the region's newest known record. etcd lacks one that a standby has appended while no daemon ran.
+func (l *Lookout) ownRecord(ctx context.Context) (*pairing.Record, error) {
+	if l.looks.Add(1)%ownEvery == 1 {
+		reading, cancel := context.WithTimeout(ctx, lookTimeout)
+		defer cancel()
+		if r, err := pairstore.Latest(reading, l.Own); err == nil { // a deposed region stops even without its bucket
+			l.stored.Store(r)
+		}
+	}
+	own, _, err := pairstore.Published(ctx, l.Etcd, l.Cluster)
+	if r := l.stored.Load(); r != nil && (own == nil || own.Number < r.Number) {
+		own = r
+	}
+	return own, err
 }
 
 // fence uses the daemon's tag, so it cannot undo a later step.
