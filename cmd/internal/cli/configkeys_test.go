@@ -46,7 +46,7 @@ func TestNoCommandSilentlyIgnoresAKeyOfItsOwn(t *testing.T) {
 			continue
 		}
 		c.Flags().VisitAll(func(f *pflag.Flag) {
-			out := readConfig(t, c, f.Name+": 1\nno-such-key: 1\n") // the second key ends the command
+			out := readConfig(t, c, f.Name+": 1\nzz: 1\n") // this unknown key sorts last, and ends the command
 			if !f.Changed && !strings.Contains(out, "line 1: ") {
 				t.Errorf("%s neither applies nor mentions %s: %s", c.CommandPath(), f.Name, out)
 			}
