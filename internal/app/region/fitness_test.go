@@ -18,6 +18,7 @@ import (
 	"github.com/redoubtdb/redoubt/internal/storage/region/pairing"
 	"github.com/redoubtdb/redoubt/internal/storage/region/pairing/fitness"
 	"github.com/redoubtdb/redoubt/internal/test/keytest"
+	"github.com/redoubtdb/redoubt/internal/test/testenv"
 	"github.com/redoubtdb/redoubt/s3segments"
 	"github.com/redoubtdb/redoubt/snapshot"
 )
@@ -217,6 +218,7 @@ func TestStandbyShowsThatARotationHasStoppedIt(t *testing.T) {
 	inEncryptedPair(t, func(a, b *site, old, next string) {
 		a.must(keyring.New(keytest.Open(a.t, next, old), a.admin.Store, clusterName).Shard(0).Advance(a.ctx, 1))
 		a.restartWith(next, old)
+		a.awaitInfo("encryption_data_key", containing("2"))
 		a.set("rotated")
 		b.awaitInfo("standby_error", containing("key is missing"))
 		b.awaitInfo("standby_lag_ms", lagBetween(10*time.Second, time.Hour))
@@ -227,6 +229,7 @@ func TestStandbyShowsThatARotationHasStoppedIt(t *testing.T) {
 
 func TestLagGrowsInAnOutageAndNotWhileIdle(t *testing.T) {
 	inPair(t, func(t *testing.T, a, b *site) {
+		a.mirrored("reported")
 		a.stopDaemon()
 		a.set("late")
 		b.awaitInfo("standby_lag_ms", lagBetween(25*time.Second, time.Hour))
@@ -253,6 +256,9 @@ func TestCancelInTheStandbyNeedsConfirmation(t *testing.T) {
 func TestPromotionWhileAGapWithMovesIsBridged(t *testing.T) {
 	for name, snapshots := range map[string]int{"incomplete": 2, "complete": 3} {
 		t.Run(name, func(t *testing.T) {
+			if snapshots == 3 {
+				testenv.Exhaustive(t)
+			}
 			inPair(t, func(t *testing.T, a, b *site) {
 				const keys = 30
 				a.startNode(1)

@@ -52,18 +52,23 @@ func TestGapOfSeveralShardsIsBridgedWholeOrNotAtAll(t *testing.T) {
 		"recovery":  func(ctx context.Context, _ *Copier, b *site) error { _, err := Recoverable(ctx, b.Cluster); return err },
 		"retry":     func(ctx context.Context, c *Copier, _ *site) error { return c.Flush(ctx) },
 	} {
-		for uploads, done := int64(0), false; !done && !t.Failed(); uploads++ {
-			twoSites(t, func(t *testing.T, a, b *site) {
-				c, before, err := interruptBridge(a, b, uploads)
-				done = err == nil || uploads > 30
-				must(t, do(t.Context(), c, b))
-				if got := b.ends(); got != a.ends() && (got != before || done || next == "retry") || done && b.has(stagePrefix) {
-					t.Fatalf("a %s after %d uploads (%v) finds the ends %v, between %v and %v: %v", next, uploads, err, got, before, a.ends(), b.list(""))
-				}
-				_, err = b.load()
-				must(t, err)
-			})
-		}
+		t.Run(next, func(t *testing.T) {
+			if next != "promotion" {
+				testenv.Exhaustive(t)
+			}
+			for uploads, done := int64(0), false; !done && !t.Failed(); uploads++ {
+				twoSites(t, func(t *testing.T, a, b *site) {
+					c, before, err := interruptBridge(a, b, uploads)
+					done = err == nil || uploads > 30
+					must(t, do(t.Context(), c, b))
+					if got := b.ends(); got != a.ends() && (got != before || done || next == "retry") || done && b.has(stagePrefix) {
+						t.Fatalf("a %s after %d uploads (%v) finds the ends %v, between %v and %v: %v", next, uploads, err, got, before, a.ends(), b.list(""))
+					}
+					_, err = b.load()
+					must(t, err)
+				})
+			}
+		})
 	}
 }
 

@@ -24,6 +24,8 @@ func (l lag) at(now, newest time.Time) time.Duration {
 			d = 0 // the node has caught up with a source that is idle
 		}
 		d = max(d, min(l.mirror.Lag(now), now.Sub(newest)))
+	} else if !newest.IsZero() {
+		d = max(d, now.Sub(newest))
 	}
 	if !l.stalled.IsZero() {
 		d = max(d, now.Sub(l.stalled))
