@@ -138,6 +138,7 @@ func TestMirrorIsScrubbedByDefault(t *testing.T) {
 
 func TestDamagedCatalog(t *testing.T) {
 	twoSites(t, func(t *testing.T, a, b *site) {
+		a.set("parameters/p", strings.Repeat("x", 1000)) // so that the flipped bit changes a value
 		stop := run(t, a.copier(b))
 		time.Sleep(10 * time.Second)
 		b.damage(last(b.list(catalogPrefix)))
