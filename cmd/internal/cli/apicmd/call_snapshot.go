@@ -46,7 +46,9 @@ func (c Call) ShowSnapshot(name string) error {
 	if *c.login.JSON {
 		return output.JSON(c.cmd.OutOrStdout(), found)
 	}
-	return snapshotResources().print(c.cmd.OutOrStdout(), found)
+	r := snapshotResources()
+	r.facts = snapshotFacts
+	return r.print(c.cmd.OutOrStdout(), found)
 }
 
 // TagSnapshot sets tags of a snapshot.

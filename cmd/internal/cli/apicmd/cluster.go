@@ -338,6 +338,16 @@ func snapshotResources() *resourceCommands[spec.Snapshot, spec.Snapshot] {
 	}
 }
 
+func snapshotFacts(status json.RawMessage) [][2]string {
+	s := spec.SnapshotStatus{Status: "requested"}
+	_ = json.Unmarshal(status, &s) // as in snapshotRow
+	rows := [][2]string{{"status", string(s.Status)}, {"reason", s.Reason}, {"size", s.Size.Human()}, {"keys", strconv.Itoa(s.Keys)}}
+	for _, uri := range s.URIs {
+		rows = append(rows, [2]string{"file", uri})
+	}
+	return rows
+}
+
 func snapshotRow(r *wire.Resource[spec.Snapshot]) []string {
 	s := spec.SnapshotStatus{Status: "requested"}
 	_ = json.Unmarshal(r.Status, &s) // skip fields that a newer control plane encodes differently

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -37,6 +38,9 @@ the installation's. With --out -, check the exit code: damage ends the output ea
 	flags.AddSettings(cmd.Flags(), o.Fields(), "encryption-key")
 	out := cmd.Flags().String("out", "dump.rdb", "output file, which must not exist yet, or - for standard output")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		if strings.HasPrefix(args[0], "s3://") {
+			return usage.Errorf(cmd, "FILE must be local: run `aws s3 cp %s - | redoubt snapshot decrypt -`", output.ShellQuote(args[0]))
+		}
 		if !cmd.Flags().Changed("encryption-key") {
 			if _, err := connect.UseServer(cmd, &flags.Sources{From: map[string]flags.Source{}}); err != nil {
 				return err
