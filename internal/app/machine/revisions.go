@@ -73,6 +73,7 @@ func (s *supervisor) handleRevisions(server *peer.Server) {
 	peer.CatchUp.Handle(server, func(ctx context.Context, from roster.Machine) (peer.None, error) {
 		return peer.None{}, s.catchUp(ctx, from)
 	})
+	peer.TryOwnCredentials.Handle(server, s.tryOwnCredentials)
 	peer.Audit.Handle(server, func(_ context.Context, e audit.Event) (peer.None, error) {
 		s.cfg.Audit.Record(e)
 		return peer.None{}, nil

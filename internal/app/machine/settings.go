@@ -28,13 +28,16 @@ const clusterTimeout = time.Hour
 // Set changes shared settings, by home.SettingNames, and the access key unless that is nil. It then calls Apply.
 // A new access key alone needs no quorum.
 func (in *Installation) Set(ctx context.Context, settings map[string]string, key *home.AccessKey) (down []string, _ error) {
-	check := anySurvey
-	if len(settings) > 0 || key != nil && key.ID == "" {
+	check, dropsKey := anySurvey, key != nil && key.ID == ""
+	if len(settings) > 0 || dropsKey {
 		check = mayRestart
 	}
-	_, was, err := in.distribute(ctx, check)
+	s, was, err := in.distribute(ctx, check)
+	if err == nil && dropsKey {
+		err = in.checkOwnCredentials(ctx, s)
+	}
 	if err != nil {
-		return nil, err
+		return nil, fmt.Errorf("nothing was changed: %w", err)
 	}
 	next, changes := was, map[string]audit.Change{}
 	if len(settings) > 0 {
@@ -147,6 +150,9 @@ func (in *Installation) Apply(ctx context.Context) (down []string, err error) {
 		case !up:
 			down = append(down, m.Name)
 		case status.Settings.Restart:
+			if err := in.awaitUpdated(ctx, s); err != nil {
+				return down, err
+			}
 			in.report("restarting server " + m.Name)
 			if s.Statuses[m.ID], err = in.Restart(ctx, m.Name); err != nil {
 				return down, err
@@ -158,6 +164,33 @@ func (in *Installation) Apply(ctx context.Context) (down []string, err error) {
 		return down, nil
 	}
 	return down, in.restartStaleClusters(ctx, s)
+}
+
+// awaitUpdated precedes each restart. It waits until the servers that run with the newest settings are ready and can
+// read the bucket, so that a repeated command does not skip the step that has failed.
+func (in *Installation) awaitUpdated(ctx context.Context, s roster.Survey) error {
+	for _, m := range s.Machines {
+		if settings := s.Statuses[m.ID].Settings; settings == nil || settings.Restart || m.Removing {
+			continue
+		}
+		if _, err := in.await(ctx, m, time.Time{}); err != nil {
+			return err
+		}
+		if err := retry(ctx, readyTimeout, in.Progress, func(ctx context.Context) error {
+			switch v, err := peer.Vitals.Call(ctx, in.peers, m, peer.None{}); {
+			case err != nil:
+				return err
+			case v == nil || !v.BucketChecked:
+				return fmt.Errorf("server %s is checking the bucket", m.Name)
+			case v.BucketError != "":
+				return fmt.Errorf("server %s cannot read the bucket, so nothing else is restarted: %s", m.Name, v.BucketError)
+			}
+			return nil
+		}); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 func (in *Installation) restartStaleClusters(ctx context.Context, s roster.Survey) error {
@@ -179,6 +212,9 @@ func (in *Installation) restartStaleClusters(ctx context.Context, s roster.Surve
 	}
 	slices.Sort(stale)
 	for _, name := range slices.Compact(stale) {
+		if err := in.awaitUpdated(ctx, s); err != nil {
+			return err
+		}
 		in.report("restarting cluster " + name)
 		if err := in.restartCluster(ctx, name); err != nil {
 			return err

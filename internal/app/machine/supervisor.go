@@ -64,6 +64,7 @@ type Config struct {
 	Audit               *audit.Log
 	MirrorStore         func(name string) (s3segments.Config, error) // as the control plane knows it
 	PeerStores          []string                                     // all of those, for the agent
+	OwnEnv              []string                                     // the environment before Setup added the saved credentials
 }
 
 // supervisor keeps one machine in the state that the roster asks for.

@@ -69,9 +69,6 @@ func (m *Machine) InitArgs(s3 *stores.S3, more ...string) []string {
 	return append([]string{"--init", "--store", s3.URL(machinePrefix), "--store-endpoint", s3.Endpoint, "--store-path-style"}, more...)
 }
 
-// AddEnv adds variables, as NAME=value, to the server and its commands.
-func (m *Machine) AddEnv(env ...string) { m.env = append(m.env, env...) }
-
 // JoinArgs are --join ADDRESS --token TOKEN, with which another machine joins this one.
 func (m *Machine) JoinArgs(tokenFlags ...string) []string {
 	m.t.Helper()

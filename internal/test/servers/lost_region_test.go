@@ -33,8 +33,8 @@ func startKMSRegions(t *testing.T) *kmsRegions {
 	program := testenv.Redoubt(t)
 	r := &kmsRegions{eastS3: stores.StartVersityGW(t), westS3: stores.StartVersityGW(t), kms: kmsstub.Start(t)}
 	r.east, r.west = newMachine(t, "east", program), newMachine(t, "west", program)
-	r.east.AddEnv(r.kms.Env()...)
-	r.west.AddEnv(r.kms.Env()...)
+	r.east.Export(r.kms.Env()...)
+	r.west.Export(r.kms.Env()...)
 	arns := r.kms.NewMultiRegionKey("us-east-1", "us-west-2")
 	r.east.Start(r.east.InitArgs(r.eastS3, append(cluster.MirrorArgs(t, r.westS3), "--encryption-key", "awskms:"+arns[0])...)...).AwaitReady()
 	r.westKey, r.app = "awskms:"+arns[1], r.east.createShop(strings.Fields("--mirror-store other"+smallCluster)...)

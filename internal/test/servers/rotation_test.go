@@ -192,3 +192,34 @@ func TestRotation(t *testing.T) {
 	app.write(a)
 	a.Run(0, "cluster", "create", "copy", "--snapshot-name", "before", "--acl-name", "shop", "--num-replicas-per-shard", "0", "--node-memory", "256MiB", "--wait")
 }
+
+// A node that restarts without the bucket cannot load its data.
+func TestUnfinishedChangeWaitsForTheBucket(t *testing.T) {
+	testenv.Exhaustive(t)
+	s3, a := stores.StartVersityGW(t), newMachine(t, "a", testenv.Redoubt(t))
+	a.Start(a.InitArgs(s3)...).AwaitReady()
+	app := a.createShop("--num-replicas-per-shard", "0")
+	app.write(a)
+	a.Terminate(patience)
+	state := a.State()
+	state.Nodes.Sum = "other settings"
+	must(t, a.Dir.Save(state))
+	s3.Kill()
+	a.Start().AwaitReady()
+
+	apply := testenv.Start(t, a.Command("server", "apply"))
+	testenv.Eventually(t, patience, "the command waits", func(context.Context) error {
+		if out := apply.Log(); strings.Contains(out, "restarting cluster") {
+			t.Fatal(out)
+		} else if !strings.Contains(out, "cannot read the bucket") {
+			return errors.New(out)
+		}
+		return nil
+	})
+	s3.Restart()
+	if apply.Wait(patience) != 0 {
+		t.Fatal(apply.Log())
+	}
+	contains(t, apply.Log(), "restarting cluster shop")
+	app.write(a)
+}

@@ -250,7 +250,9 @@ func TestOneMachine(t *testing.T) {
 	app.write(a)
 
 	step("new access keys reach the running node, and so does a new CA")
+	a.Run(0, "server", "check-bucket")
 	a.replaceAccessKeys(s3)
+	contains(t, a.Run(1, "server", "set", "--access-keys", "none"), "nothing was changed: server a cannot read the bucket with its own credentials")
 	ca := a.rotateCAs()
 	app.write(a)
 

@@ -93,7 +93,7 @@ func New() *cobra.Command {
 		}
 		return err
 	}
-	cmd.AddCommand(newList(), newToken(), newRemove(), newRestart(), newRenew(), newSet(), newApply(), newRotate(), newEnv(), newEtcd())
+	cmd.AddCommand(newList(), newToken(), newRemove(), newRestart(), newRenew(), newSet(), newApply(), newRotate(), newEnv(), newEtcd(), newCheckBucket())
 	return cmd
 }
 
@@ -141,7 +141,7 @@ func (o *options) run(cmd *cobra.Command, dir home.Dir, log *slog.Logger) error 
 		}
 	}
 	env := os.Environ() // without the saved credentials
-	if err := o.supervise(cmd, dir, program, log); !errors.Is(err, machine.ErrRestart) {
+	if err := o.supervise(cmd, dir, program, env, log); !errors.Is(err, machine.ErrRestart) {
 		return err
 	}
 	if cmd.Context().Err() != nil {
@@ -150,7 +150,7 @@ func (o *options) run(cmd *cobra.Command, dir home.Dir, log *slog.Logger) error 
 	return fmt.Errorf("execute %s: %w", program, syscall.Exec(program, os.Args, env))
 }
 
-func (o *options) supervise(cmd *cobra.Command, dir home.Dir, program string, log *slog.Logger) error {
+func (o *options) supervise(cmd *cobra.Command, dir home.Dir, program string, env []string, log *slog.Logger) error {
 	lock, err := dir.Lock()
 	if err != nil {
 		return err
@@ -182,7 +182,7 @@ func (o *options) supervise(cmd *cobra.Command, dir home.Dir, program string, lo
 		}
 	})
 	return machine.Run(ctx, machine.Config{
-		Dir: dir, Program: program, StopNodes: o.stopNodes, LogLevel: o.logLevel, LogFormat: o.logFormat,
+		Dir: dir, Program: program, OwnEnv: env, StopNodes: o.stopNodes, LogLevel: o.logLevel, LogFormat: o.logFormat,
 		Output: printable.Raw(cmd.ErrOrStderr()), Logger: log, Report: report, ReportHealth: conditions.Set,
 		Audit: events, MirrorStore: mirrorStores(state.Settings.ControlConfig), PeerStores: peerStores(state.Settings.ControlConfig),
 	})

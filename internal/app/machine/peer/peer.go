@@ -33,6 +33,8 @@ const (
 	CatchUp  Route[roster.Machine, None] = "/v1/catch-up" // takes a machine with a newer revision
 	Amend    Route[Amendment, None]      = "/v1/amend"
 	Audit    Route[audit.Event, None]    = "/v1/audit"
+
+	TryOwnCredentials Route[None, None] = "/v1/try-own-credentials"
 )
 
 const (

@@ -121,9 +121,12 @@ func (s Survey) CheckRemove(m Machine) error {
 // Redundancy describes an etcd that has a quorum.
 func (s Survey) Redundancy() (redundant bool, summary string) {
 	voters := len(s.With(Voter))
+	waiting := names(filter(s.With(Voter), func(m Machine) bool { return s.Statuses[m.ID].Problem != "" }))
 	switch _, unhealthy := s.otherVoters(Machine{}); {
 	case unhealthy != "":
 		return false, fmt.Sprintf("Degraded: writes stop if another voter fails. Bring back or replace %s.", unhealthy)
+	case voters >= Voters && len(waiting) > 0:
+		return false, fmt.Sprintf("Degraded: etcd has all its voters, but these servers are not ready: %s.", strings.Join(waiting, ", "))
 	case voters >= Voters:
 		return true, "Redundant: any one machine can fail."
 	}

@@ -135,6 +135,16 @@ func TestQuorumChecks(t *testing.T) {
 	}
 }
 
+func TestWaitingVoterIsNotRedundant(t *testing.T) {
+	s := survey("a:voter b:voter c:voter")
+	status := s.Statuses[s.Machines[1].ID]
+	status.Problem = "cannot read the bucket"
+	s.Statuses[s.Machines[1].ID] = status
+	if redundant, summary := s.Redundancy(); redundant || !strings.HasSuffix(summary, "not ready: b.") {
+		t.Error(summary)
+	}
+}
+
 func TestQuorumIsGone(t *testing.T) {
 	for machines, want := range map[string]bool{
 		"a:voter,lost b:learner":                 true,

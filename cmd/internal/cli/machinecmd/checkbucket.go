@@ -1,0 +1,28 @@
+package machinecmd
+
+import (
+	"github.com/spf13/cobra"
+
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/exit"
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/usage"
+	"github.com/redoubtdb/redoubt/internal/app/machine"
+)
+
+func newCheckBucket() *cobra.Command {
+	cmd := &cobra.Command{
+		Use: machine.CheckBucketCommand, Short: "Read the bucket without the shared access keys", Hidden: true, Args: usage.NoArgs,
+		Long: `Each server runs this command before "redoubt server set --access-keys none" takes effect.
+
+` + exit.Help,
+		Example: "  redoubt server " + machine.CheckBucketCommand,
+	}
+	find := addDir(cmd)
+	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		dir, err := find()
+		if err != nil {
+			return err
+		}
+		return machine.CheckBucket(cmd.Context(), dir)
+	}
+	return cmd
+}
