@@ -44,7 +44,7 @@ func TestStandbyThatBecomesTooSmall(t *testing.T) {
 	step("both regions report too little memory, and refuse to switch over")
 	west.says(0, "cluster update shop --node-memory 160MiB --wait")
 	for _, m := range []*machine{west, east} {
-		m.AwaitOutput("cluster show shop", "cannot take over.*would evict keys")
+		m.AwaitOutput("cluster ls --json", "StandbyUnfit.*would evict keys")
 		for _, via := range []string{"", m.withToken()} {
 			m.says(0, "standby status --cluster shop"+via, "unfit")
 			m.says(1, "switchover --cluster shop"+via, "would evict keys")
