@@ -127,7 +127,7 @@ func (r *region) keys() state {
 	s := state{}
 	for _, kv := range all.Kvs {
 		switch key := string(kv.Key); {
-		case kv.Lease != 0, key == "/redoubt-server/health":
+		case kv.Lease != 0, key == "/redoubt-server/health", key == "/redoubt-server/heartbeat":
 		case resourceKeys.MatchString(key):
 			var resource struct{ Spec, Deleting json.RawMessage }
 			err := json.Unmarshal(kv.Value, &resource)
