@@ -46,6 +46,11 @@ func TestNoCommandSilentlyIgnoresAKeyOfItsOwn(t *testing.T) {
 			continue
 		}
 		c.Flags().VisitAll(func(f *pflag.Flag) {
+			if c.Name() == "reshard" || c.Name() == "restore" { // they require an action before they read the file
+				if err := c.Flags().Set("status", "true"); err != nil {
+					t.Fatal(err)
+				}
+			}
 			out := readConfig(t, c, f.Name+": 1\nzz: 1\n") // this unknown key sorts last, and ends the command
 			if !f.Changed && !strings.Contains(out, "line 1: ") {
 				t.Errorf("%s neither applies nor mentions %s: %s", c.CommandPath(), f.Name, out)

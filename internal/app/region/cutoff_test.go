@@ -16,7 +16,9 @@ func TestStandbyRefusesATimeThatItHasNotReached(t *testing.T) {
 	inPair(t, func(t *testing.T, a, b *site) {
 		c := b.cfg.Cluster
 		create := func(at time.Time) error {
-			_, err := c.Snapshots.CreateCut(b.ctx, c.Logs(), snapshot.CreateOptions{Name: snapshot.DefaultName(time.Now()), At: at, TempDir: t.TempDir()})
+			_, err := c.Snapshots.Create(b.ctx, snapshot.CreateOptions{
+				Name: snapshot.DefaultName(time.Now()), At: at, TempDir: t.TempDir(), Shards: []snapshot.Source{{Slots: "0-16383", Head: c.Shard(0).Fence}},
+			})
 			return err
 		}
 		refused := func(at time.Time) {
