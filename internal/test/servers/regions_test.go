@@ -48,7 +48,7 @@ func TestTwoInstallationsAsAPair(t *testing.T) {
 	app.isSentAwayBy(east, "SET k v", "READONLY")
 	app.isSentAwayBy(east, "SUBSCRIBE news", "subscribe")
 	east.says(1, "user update shop --access-string off", "primary region")
-	west.says(1, "user delete shop", "ACL shop")
+	west.says(3, "user delete shop", "ACL shop")
 
 	step("a promotion needs nothing of the other installation")
 	west.PowerOff()
