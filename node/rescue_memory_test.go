@@ -11,6 +11,7 @@ import (
 	"github.com/redoubtdb/redoubt/internal/crypto/keyring"
 	"github.com/redoubtdb/redoubt/internal/storage/verdict"
 	"github.com/redoubtdb/redoubt/internal/test/keytest"
+	"github.com/redoubtdb/redoubt/internal/test/sim/fabric"
 	"github.com/redoubtdb/redoubt/internal/test/sim/memetcd"
 )
 
@@ -45,6 +46,9 @@ func TestRecoverySavesMemoryThatDiffers(t *testing.T) {
 				time.Sleep(time.Minute)
 				if reply := s.ask(n, "DBSIZE"); name == "writing" && !strings.HasPrefix(reply, "-LOADING") {
 					t.Fatalf("with an uncommitted write, the node answers %s", reply)
+				}
+				if name == "without --all" { // it refuses once the node has registered
+					defer s.world.Fabric.Add(fabric.Rule{From: "n1", To: memetcd.Host, Effect: fabric.Refuse})()
 				}
 				s.world.Etcd.Restore(memetcd.New().Backup())
 				s.world.Etcd.Start()
