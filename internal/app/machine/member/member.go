@@ -27,9 +27,6 @@ import (
 	"github.com/redoubtdb/redoubt/internal/etcd/etcdembed"
 )
 
-// drainTime is how long requests may take to finish when the member stops. Watches never finish.
-const drainTime = 500 * time.Millisecond
-
 // HasData reports whether the directory has a member's raft log.
 func HasData(dir home.Dir) (bool, error) {
 	files, err := os.ReadDir(dir.Path(home.EtcdMember, "wal"))
@@ -111,6 +108,8 @@ func Run(ctx context.Context, dir home.Dir, join bool, log *slog.Logger) error {
 	c.QuotaBackendBytes = cmp.Or(int64(s.Settings.EtcdQuota), c.QuotaBackendBytes)
 	// The control plane compacts sooner. This covers the time when none runs.
 	c.AutoCompactionMode, c.AutoCompactionRetention = embed.CompactorModePeriodic, "10s"
+	var clients clientServers
+	c.ServiceRegister = clients.add
 	e, err := embed.StartEtcd(c)
 	if err != nil {
 		return fmt.Errorf("start etcd: %w", err)
@@ -129,11 +128,6 @@ func Run(ctx context.Context, dir home.Dir, join bool, log *slog.Logger) error {
 		case <-ctx.Done():
 		}
 	}
-	go e.Close() // sends clients to other members; it ends with this process
-	select {
-	case <-e.Server.StopNotify():
-	case <-time.After(drainTime):
-		e.Server.Stop()
-	}
+	clients.stop(e)
 	return nil
 }
