@@ -33,6 +33,7 @@ type node struct {
 	starts   int
 	failures int // in a row
 	lastExit *fleet.Exit
+	planned  bool   // lastExit was asked for
 	failed   bool   // it ended with Failed, not with BackingOff
 	message  string // why it does not run
 	locked   error  // why the keys of its assignment are not at hand
@@ -141,7 +142,7 @@ func (c *core) exited(name string, exit fleet.Exit, now time.Time) {
 	n := c.node(name)
 	asked := n.asked()
 	n.ended, n.unsettled = n.launched, true
-	n.launched, n.serving, n.lastExit = nil, false, &exit
+	n.launched, n.serving, n.lastExit, n.planned = nil, false, &exit, asked
 	n.message, n.failed = describe(exit), exit.Code == exitUsage && !asked && strings.HasPrefix(said(exit), ownError)
 	if asked {
 		n.failures, n.retryAt = 0, now
@@ -264,7 +265,7 @@ func (c *core) statuses() []fleet.Status {
 }
 
 func (n *node) status(name string) fleet.Status {
-	s := fleet.Status{Node: name, Generation: n.generation, LastExit: n.lastExit, Message: n.message, Restarts: max(0, n.starts-1)}
+	s := fleet.Status{Node: name, Generation: n.generation, LastExit: n.lastExit, Message: n.message, Restarts: max(0, n.starts-1), PlannedRestart: n.planned}
 	if n.assigned != nil {
 		s.Engine = n.assigned.Engine
 	}

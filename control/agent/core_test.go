@@ -287,7 +287,7 @@ func TestStatus(t *testing.T) {
 	c.settled("n")
 	steps, _ = c.next(now)
 	c.started(steps[0], 43, now)
-	if s := want("started again", fleet.Starting, ""); s.Generation != 2 || s.Restarts != 1 {
+	if s := want("started again", fleet.Starting, ""); s.Generation != 2 || s.Restarts != 1 || !s.PlannedRestart {
 		t.Fatalf("%+v", s)
 	}
 	for _, x := range []struct {

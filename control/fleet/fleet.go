@@ -104,6 +104,8 @@ type Status struct {
 	Message    string    `json:"message,omitempty"` // why it is not running, for people
 	// Locked: the keys of its assignment cannot be unwrapped, as Message says. If it runs, then as before.
 	Locked bool `json:"locked,omitempty"`
+	// PlannedRestart: the previous process exited because it was asked to.
+	PlannedRestart bool `json:"planned_restart,omitempty"`
 }
 
 // Exit is how a process ended.

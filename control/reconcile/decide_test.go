@@ -545,6 +545,7 @@ func TestDecideTellsWhatNeverEnds(t *testing.T) {
 		in.Assigned, in.Nodes = nil, nil
 		in.Snapshots = []Snapshot{{Name: "last", Status: spec.SnapshotStatus{Status: spec.Failed, Source: spec.Manual, Reason: "the log is damaged"}}}
 	}
+	planned := func(in *Input) { in.Assigned[1].Status.PlannedRestart = true }
 	ends := func(restarts int, state fleet.State) func(*Input) {
 		return func(in *Input) {
 			st := in.Assigned[1].Status
@@ -563,6 +564,7 @@ func TestDecideTellsWhatNeverEnds(t *testing.T) {
 		{"a node that ends at once", scene(1, ask(func(*spec.Cluster) {}), op("update"), ends(3, fleet.BackingOff), stalled(time.Hour)), OpFailed, "it exited with exit code 1"},
 		{"and is just started again", scene(1, ask(func(*spec.Cluster) {}), op("update"), ends(9, fleet.Starting), stalled(time.Hour)), OpFailed, "every time it is started"},
 		{"one that loads for long", scene(1, ask(func(*spec.Cluster) {}), op("update"), ends(0, fleet.Starting), stalled(time.Hour)), OpRunning, ""},
+		{"also in its ninth planned restart", scene(1, ask(func(*spec.Cluster) {}), op("update"), ends(9, fleet.Starting), planned, stalled(time.Hour)), OpRunning, ""},
 		{"a final snapshot that cannot be made", scene(1, failed, op("delete")), OpFailed, "the log is damaged"},
 	} {
 		d := Decide(c.in)

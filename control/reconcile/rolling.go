@@ -199,7 +199,7 @@ func (m *member) fails() string {
 		return ""
 	case st.State == fleet.Failed || st.State == fleet.BackingOff:
 		return st.Message
-	case st.State == fleet.Starting && st.Restarts >= manyRestarts:
+	case st.State == fleet.Starting && st.Restarts >= manyRestarts && !st.PlannedRestart:
 		return "it exits every time it is started"
 	}
 	return ""
