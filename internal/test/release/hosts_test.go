@@ -15,7 +15,6 @@ import (
 
 	"github.com/redis/go-redis/v9/logging"
 
-	"github.com/redoubtdb/redoubt/control/spec"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 )
 
@@ -42,10 +41,11 @@ func TestThreeHosts(t *testing.T) {
 		in := newInstallation(t)
 		in.install(t)
 		in.take(t, []step{
-			{"operate", in.operate}, {"undo", in.undo}, {"partition", in.partition}, {"replace", in.replaceAll}, {"address", in.changeAddress},
-			{"renew", in.renew}, {"quorum", in.loseQuorum}, {"full", in.fillEtcd}, {"keys", in.revokeAccessKeys}, {"rotate", in.rotate},
-			{"upgrade", in.upgrade}, {"recover", in.loseEtcd}, {"backup", in.restoreEtcd}, {"rebuild", in.loseAllHosts},
-			{"snapshot", in.damageSnapshot}, {"segment", in.loseSegment},
+			{"operate", in.operate}, {"undo", in.undo}, {"shards", in.loseSecondEtcd}, {"split", in.splitBrain}, {"quorum", in.loseQuorum},
+			{"full", in.fillEtcd}, {"keys", in.revokeAccessKeys}, {"rotate", in.rotate}, {"backup", in.restoreEtcd},
+			{"snapshot", in.damageSnapshot}, {"segment", in.loseSegment}, {"master", in.loseMasterKey}, {"address", in.changeAddress},
+			{"upgrade", in.upgrade}, {"recover", in.loseEtcd}, {"rebuild", in.loseAllHosts}, {"partition", in.partition},
+			{"renew", in.renew}, {"replace", in.replaceAll},
 		})
 	})
 	t.Run("previous", func(t *testing.T) {
@@ -141,10 +141,8 @@ func (in *installation) upgradePrevious(t *testing.T) {
 
 // partition cuts off a host that has a primary.
 func (in *installation) partition(t *testing.T) {
-	nodes := in.awaitCluster(t, "orders").Shards[0].Nodes
-	primary := nodes[slices.IndexFunc(nodes, func(n spec.NodeStatus) bool { return n.Role == "primary" })]
-	at := slices.IndexFunc(in.hosts, func(h *serverHost) bool { return h.name == primary.Host })
-	cut, other := in.hosts[at], in.hosts[(at+1)%3]
+	cut, _ := in.findNode(t, "orders", "primary")
+	other := in.hosts[(slices.Index(in.hosts, cut)+1)%3]
 	cut.disconnect(t)
 	in.verifyWrites(t)
 	awaitJSON(t, other, "server ls", func(l serverList) bool { return len(l.Servers) == 3 && !l.Redundant })

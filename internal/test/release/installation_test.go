@@ -28,6 +28,8 @@ import (
 // endpointName is the page's DNS name for all hosts.
 const endpointName = "db.internal"
 
+const writeEvery = 50 * time.Millisecond
+
 // installation is three servers, their operator and their applications.
 type installation struct {
 	*network
@@ -187,6 +189,13 @@ func (in *installation) awaitCluster(t *testing.T, name string) spec.ClusterStat
 	}).Status
 }
 
+// findNode returns the host and the name of a node in a cluster's first shard.
+func (in *installation) findNode(t *testing.T, cluster, role string) (*serverHost, string) {
+	nodes := in.awaitCluster(t, cluster).Shards[0].Nodes
+	node := nodes[slices.IndexFunc(nodes, func(n spec.NodeStatus) bool { return n.Role == role })]
+	return in.hosts[slices.IndexFunc(in.hosts, func(h *serverHost) bool { return h.name == node.Host })], node.Name
+}
+
 // awaitHealthy waits for full redundancy, and checks the applications' data.
 func (in *installation) awaitHealthy(t *testing.T) {
 	t.Helper()
@@ -216,22 +225,25 @@ func (in *installation) startApplications(t *testing.T, shopURL string) {
 	options.Dialer = in.dialer(t, in.awaitCluster(t, "shop").CACertificate)
 	shop := redis.NewClient(options)
 	t.Cleanup(func() { shop.Close() })
-	const every = 50 * time.Millisecond
-	in.ledgers = []*ledger.Ledger{ledger.Start(t, "shop", "a", shop, every)}
+	in.ledgers = []*ledger.Ledger{ledger.Start(t, "shop", "a", shop, writeEvery)}
 	in.app.use(t, "-u '"+shopURL+"' --cacert shop-ca.pem")
-	if in.shardsOf["orders"] == 0 {
-		return
+	if in.shardsOf["orders"] > 0 {
+		in.ledgers = append(in.ledgers, in.startShardLedgers(t, "orders")...)
 	}
+}
 
-	status := in.awaitCluster(t, "orders")
-	orders := redis.NewClusterClient(&redis.ClusterOptions{
+// startShardLedgers writes to both shards of a cluster that has the ACL of testdata/main.tf.
+func (in *installation) startShardLedgers(t *testing.T, name string) []*ledger.Ledger {
+	status := in.awaitCluster(t, name)
+	client := redis.NewClusterClient(&redis.ClusterOptions{
 		Addrs:    []string{fmt.Sprint(status.ClusterEndpoint.Address, ":", status.ClusterEndpoint.Port)},
 		Username: "app", Password: "password-of-the-test", Dialer: in.dialer(t, status.CACertificate),
 		ReadTimeout: 2 * time.Second, DialerRetries: 1, ClusterStateReloadInterval: 2 * time.Second,
 	})
 	// The key b is in the lower half of the slots, and a in the upper.
-	in.ledgers = append(in.ledgers, ledger.Start(t, "orders", "b", orders, every), ledger.Start(t, "orders", "a", orders, every))
-	t.Cleanup(func() { orders.Close() })
+	ledgers := []*ledger.Ledger{ledger.Start(t, name, "b", client, writeEvery), ledger.Start(t, name, "a", client, writeEvery)}
+	t.Cleanup(func() { client.Close() })
+	return ledgers
 }
 
 // dialer verifies servers with a cluster's CA, and stands in for DNS.

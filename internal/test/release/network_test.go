@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"strconv"
 	"strings"
+	"sync"
 	"syscall"
 	"testing"
 	"time"
@@ -29,9 +30,10 @@ const (
 type network struct {
 	t          *testing.T // of the installation: hosts outlive the step that boots them
 	s3         *stores.S3
-	s3Endpoint string // as hosts reach it
-	home       string // /root of every host: the operator's files
-	logs       string // kept if the test fails
+	s3Endpoint string   // as hosts reach it
+	home       string   // /root of every host: the operator's files
+	logs       string   // kept if the test fails
+	s3Outages  sync.Map // the addresses of the hosts for which S3 is unavailable
 }
 
 // addresses counts those that were given out on the bridge.
@@ -72,7 +74,15 @@ func newNetwork(t *testing.T) *network {
 	check(t, err)
 	listener, err := net.Listen("tcp", bridgeAddress+":0")
 	check(t, err)
-	proxy := &http.Server{Handler: httputil.NewSingleHostReverseProxy(target)}
+	forward := httputil.NewSingleHostReverseProxy(target)
+	proxy := &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		address, _, _ := strings.Cut(r.RemoteAddr, ":")
+		if _, unavailable := n.s3Outages.Load(address); unavailable {
+			w.WriteHeader(http.StatusServiceUnavailable)
+			return
+		}
+		forward.ServeHTTP(w, r)
+	})}
 	go proxy.Serve(listener)
 	t.Cleanup(func() { proxy.Close() })
 	n.s3Endpoint = "http://" + listener.Addr().String()

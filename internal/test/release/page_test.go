@@ -54,6 +54,8 @@ var (
 	snapshotsSection   = tested("Snapshots")
 	quorumSection      = tested("etcd has lost its quorum")
 	recoverSection     = tested("etcd is lost")
+	shardedSection     = tested("Recover a sharded cluster")
+	splitSection       = tested("Two clusters share one prefix (split brain)")
 	fullSection        = tested("etcd is full")
 	damagedSection     = tested("A snapshot is damaged")
 	memorySection      = tested("Save a node's memory")

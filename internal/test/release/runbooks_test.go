@@ -2,6 +2,7 @@ package release
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"os"
@@ -14,7 +15,6 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
-	"github.com/redoubtdb/redoubt/control/spec"
 	"github.com/redoubtdb/redoubt/internal/app/machine/home"
 	"github.com/redoubtdb/redoubt/internal/app/machine/member"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
@@ -23,7 +23,7 @@ import (
 // awaitCondition waits for the code by which an operator finds a runbook.
 func (in *installation) awaitCondition(t *testing.T, code string) {
 	t.Helper()
-	await(t, code, in.hosts[0].shell("redoubt status --json")...)
+	awaitJSON(t, in.hosts[0], "status", func(s json.RawMessage) bool { return strings.Contains(string(s), `"`+code+`"`) })
 }
 
 // operate follows the sections that need no fault. A release cannot be made to corrupt its memory, so that includes the repair.
@@ -42,7 +42,8 @@ func (in *installation) undo(t *testing.T) {
 	in.verifyWrites(t) // the log has entries on both sides of the moment
 	before := time.Now().UTC().Format("2006-01-02T15:04:05.000Z")
 	in.verifyWrites(t)
-	in.app.do(t, "set user:1 wrong", "OK")
+	await(t, "", in.app.shell(in.app.cli+"del user:1")...)
+	in.app.do(t, "exists user:1", "0")
 	in.follow(t, undoSection, in.all(), "-10m", before)
 	in.app.do(t, "get user:1", "right")
 	in.follow(t, drillSection, in.all(), "-10m", before)
@@ -92,6 +93,7 @@ func (in *installation) fillEtcd(t *testing.T) {
 func (in *installation) revokeAccessKeys(t *testing.T) {
 	in.s3.ReplaceKeys(in.s3.AccessKey+"2", in.s3.SecretKey+"2")
 	in.awaitCondition(t, "BucketUnreachable")
+	in.verifyWrites(t)
 	write(t, in.home+"/keys.env", "AWS_ACCESS_KEY_ID="+in.s3.AccessKey+"\nAWS_SECRET_ACCESS_KEY="+in.s3.SecretKey+"\n")
 	in.follow(t, accessKeysSection, in.all())
 	in.awaitSealed(t)
@@ -152,9 +154,24 @@ func (in *installation) loseSegment(t *testing.T) {
 	}
 	check(t, os.Remove(slices.Max(segments)))
 	in.awaitCondition(t, "LogIncomplete")
-	nodes := in.awaitCluster(t, "shop").Shards[0].Nodes
-	replica := nodes[slices.IndexFunc(nodes, func(n spec.NodeStatus) bool { return n.Role == "replica" })]
-	host := in.hosts[slices.IndexFunc(in.hosts, func(h *serverHost) bool { return h.name == replica.Host })]
-	in.follow(t, memorySection, prompts{"a": host}, "NODE", replica.Name)
+	host, replica := in.findNode(t, "shop", "replica")
+	in.follow(t, memorySection, prompts{"a": host}, "NODE", replica)
 	in.follow(t, restartSection, in.all())
+}
+
+// loseMasterKey saves a node's memory on a host without the key, and imports the file.
+func (in *installation) loseMasterKey(t *testing.T) {
+	const key = serverDir + "/" + home.MasterKey
+	host, replica := in.findNode(t, "shop", "replica")
+	host.enter(t, "mv "+key+" /srv/key")
+	in.verifyWrites(t)
+	in.follow(t, memorySection, prompts{"a": host}, "NODE", replica+" plain --encryption-key= --encrypt-snapshots=false")
+	host.enter(t, "mv /srv/key "+key)
+	const file = "prod/shop/snapshots/plain/0000.rdb"
+	contains(t, read(t, in.s3.ObjectPath(file)), "visits")
+	printed := host.enter(t, "redoubt cluster create saved --snapshot-uris "+in.s3.URL(file)+" --wait; redoubt cluster connection saved")
+	saved := application{serverHost: in.app.serverHost}
+	saved.use(t, "-u '"+printedURL.FindString(printed)+"' --cacert saved-ca.pem")
+	saved.do(t, "scard visits", fmt.Sprint(in.app.written))
+	host.enter(t, "redoubt cluster delete saved --wait")
 }
