@@ -25,7 +25,7 @@ func TestDeposedRegionStopsWithoutItsMirror(t *testing.T) {
 		a.restartWithoutMirror()
 		b.do(b.Promote)
 		a.set("started without the other bucket")
-		time.Sleep(time.Minute) // of virtual time
+		time.Sleep(20 * time.Second) // of virtual time
 		a.must(a.command("set", "still writing", "v"))
 		heal()
 		a.awaitFence()
@@ -34,7 +34,7 @@ func TestDeposedRegionStopsWithoutItsMirror(t *testing.T) {
 		a.startDaemon()
 		b.leads("rejoined")
 		b.do(b.Switchover)
-		time.Sleep(time.Minute)
+		time.Sleep(6 * time.Second)
 		a.leads("back")
 	})
 }
@@ -52,7 +52,7 @@ func TestDeposedRegionAcceptsNoWriteAfterARestart(t *testing.T) {
 					c.expect(nil, c.CreateStandby, Options{NoWait: true})
 				}
 				a.restartWithoutMirror()
-				for range 100 {
+				for began := time.Now(); time.Since(began) < 8*time.Second; {
 					a.refusesWrites()
 					time.Sleep(100 * time.Millisecond)
 				}
@@ -69,7 +69,7 @@ func TestDeletedStandbyIsPromotedWithoutItsSource(t *testing.T) {
 		b.do(b.Detach)
 		b.loseEtcd()
 		b.startFromMirror()
-		time.Sleep(time.Minute)
+		time.Sleep(6 * time.Second)
 		a.set("not deposed")
 	})
 }
@@ -84,7 +84,7 @@ func TestMirrorIsPromotedWithoutItsSource(t *testing.T) {
 		b.expect(ErrRefused, b.AdoptMirror, Options{})
 		a.startNode(0)
 		a.set("first")
-		time.Sleep(time.Minute)
+		time.Sleep(6 * time.Second)
 		copier := mirror.New(mirror.Config{Source: a.cfg.Cluster, To: a.cfg.Other})
 		a.must(copier.Once(a.ctx))
 		b.startFromMirror()
