@@ -41,7 +41,7 @@ func (m *machine) managesSnapshots() {
 	m.says(0, "snapshot create --name plain --cluster shop", "Snapshot plain is verified and published (took")
 	m.says(0, "snapshot update listed --tags keep=yes", "was updated")
 	m.says(0, "snapshot show listed", "keep=yes", "0000.rdb")
-	m.says(3, "snapshot show plain")
+	m.says(3, "snapshot show plain", "add --cluster")
 	m.says(0, "snapshot ls", "listed", "available")
 	m.says(0, "snapshot ls --cluster shop", "UP TO ENTRY", "listed", "plain")
 

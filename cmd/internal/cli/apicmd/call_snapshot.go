@@ -1,10 +1,12 @@
 package apicmd
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/output"
+	apiclient "github.com/redoubtdb/redoubt/control/client"
 	"github.com/redoubtdb/redoubt/control/spec"
 	"github.com/redoubtdb/redoubt/control/wire"
 	"github.com/redoubtdb/redoubt/internal/app/admin"
@@ -79,6 +81,9 @@ func (c Call) DeleteSnapshot(name string) error {
 // snapshot reads a snapshot of the cluster. In the API, all clusters share one set of names.
 func (c Call) snapshot(name string) (*wire.Resource[spec.Snapshot], error) {
 	found, err := c.client.Snapshots.Get(c.cmd.Context(), name)
+	if _, missing := errors.AsType[*apiclient.NotFoundError](err); missing && c.cluster == "" {
+		return nil, fmt.Errorf("%w; for an automatic snapshot or one from a node's memory, add --cluster", err)
+	}
 	if err == nil && !c.covers(found.Spec) {
 		return nil, fmt.Errorf("snapshot %s of cluster %s: %w; cluster %s has one of that name", name, c.cluster, admin.ErrNotFound, found.Spec.ClusterName)
 	}

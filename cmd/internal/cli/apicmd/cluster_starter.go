@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"crypto/rand"
+	"errors"
 	"fmt"
 	"io"
 
@@ -50,7 +51,11 @@ func createOnServer(cmd *cobra.Command, c *apiclient.Client, in spec.Cluster) (m
 		return made, nil, err
 	}
 	password := rand.Text()
-	if _, err := c.Users.Create(ctx, wire.UserInput{Name: in.Name, AccessString: "on ~* &* +@all", Passwords: []wire.Secret{wire.Secret(password)}}); err != nil {
+	_, err = c.Users.Create(ctx, wire.UserInput{Name: in.Name, AccessString: "on ~* &* +@all", Passwords: []wire.Secret{wire.Secret(password)}})
+	if refusal, ok := errors.AsType[*apiclient.Error](err); ok && refusal.Type == wire.ProblemExists {
+		return nil, nil, fmt.Errorf("%w; a deleted cluster leaves its user and ACL. To reuse them, add --acl-name %s. "+
+			"For a new password, first run `redoubt acl delete %[2]s` and `redoubt user delete %[2]s`", err, in.Name)
+	} else if err != nil {
 		return nil, nil, fmt.Errorf("create the cluster's user (--acl-name selects existing users instead): %w", err)
 	}
 	if made, err = createWithACL(ctx, c, in, in.Name); err != nil {
