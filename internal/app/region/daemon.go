@@ -17,7 +17,7 @@ import (
 // The pauses of a daemon's loops.
 const (
 	etcdPoll     = time.Second
-	ownPoll      = 2 * time.Second
+	ownPoll      = 3 * time.Second
 	peerPoll     = time.Second
 	unpairedPoll = 5 * time.Second
 	applyPoll    = 2 * time.Second

@@ -7,7 +7,7 @@ import (
 
 // The manual's "Request costs" states this bound.
 func TestIdlePairMakesBoundedRequests(t *testing.T) {
-	const perMinute, minutes = 420, 3
+	const perMinute, minutes = 400, 3
 	inPair(t, func(t *testing.T, a, b *site) {
 		count := func() int { return a.world.S3Requests() + b.world.S3Requests() }
 		a.do(a.Switchover)
