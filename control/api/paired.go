@@ -177,6 +177,8 @@ func (a *API) checkPairedUser(r *request, all []*paired, was, u *spec.User) erro
 		case !inherited || p.local["users/"+u.Name] == "" || p.inherited.HasPasswords(*u):
 		case p.frozen() && same:
 			return wrongPhase(fmt.Sprintf("cluster %s has other passwords for user %s, and %s", p.Name, u.Name, p.advice()))
+		case !p.frozen() && (same || !given) && p.inherited["users/"+u.Name] == "":
+			return wrongPhase(fmt.Sprintf("the other region has removed user %s from cluster %s: to allow that login again, set a new password", u.Name, p.Name))
 		case !p.frozen() && (same || !given):
 			return wrongPhase(fmt.Sprintf("the other region has replaced the passwords of user %s in cluster %s: also set the current or new passwords", u.Name, p.Name))
 		}

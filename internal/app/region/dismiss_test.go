@@ -59,6 +59,7 @@ func TestFormerPrimarySendsClientsAway(t *testing.T) {
 		const unfinished = "\r\n*1\r\n$4" // a pipeline without a pause
 		a.converses(true, "READONLY.*PONG", "SET k v"+unfinished, "PING"+unfinished, "PING"+unfinished, "PING"+unfinished)
 		a.converses(true, ":0", "PUBLISH news 1")
+		a.converses(true, ":0", `EVAL "return redis.call('publish','news',1)" 0`)
 		a.converses(true, "subscribe", "SUBSCRIBE news")
 		a.converses(false, "subscribe", "READONLY", "SUBSCRIBE news")
 		a.converses(false, "v.*:7", "GET first", `EVAL "return 7" 0`)

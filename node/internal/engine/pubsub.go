@@ -44,8 +44,12 @@ func (c subscriber) InTransaction() bool   { return c.s.e.inExec }
 func (c subscriber) ForceReply(on bool)    { c.s.loud = on }
 
 func (c subscriber) MarkPublished() {
-	if c.s.e.undo.published = true; !c.s.readonly {
-		c.s.dismiss() // messages do not cross regions
+	s, e := c.s, c.s.e
+	if s == e.scripts.client && e.scripts.run != nil {
+		s = e.scripts.run.by
+	}
+	if e.undo.published = true; !s.readonly {
+		s.dismiss() // messages do not cross regions
 	}
 }
 
