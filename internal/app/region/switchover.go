@@ -80,7 +80,8 @@ func (r *Region) findPrimary(ctx context.Context) (primary *pairing.Record, loca
 		return own, true, err
 	}
 	if r.other == nil {
-		return nil, false, pairing.Refuse("this region is the standby; run the command in the primary region, or name that region's bucket with --peer")
+		return nil, false, pairing.Refuse("this region is the standby; run the command in the primary region, or name that region's bucket with --peer. " +
+			"A managed cluster needs neither, unless you set --timeout")
 	}
 	primary, err = r.readPeer(ctx)
 	if err == nil && !own.PairedWith(primary) {
