@@ -8,7 +8,7 @@ info:
 
     ## Authentication
 
-    Every path except `/healthz` and the static files of the console (`/console/`) requires
+    Every path except `/healthz`, `/writable/{name}` and the static files of the console (`/console/`) requires
     `Authorization: Bearer rdt_<id>_<secret>` or an OpenID Connect ID token. This includes paths that do not exist.
 
     | role | permissions |
@@ -121,6 +121,14 @@ paths:
       responses:
         "200": {description: The control plane can serve requests, content: {application/json: {schema: {$ref: "#/components/schemas/Health"}}}}
         "503": {$ref: "#/components/responses/Problem"}
+  /writable/{name}:
+    parameters: [{$ref: "#/components/parameters/name"}]
+    get:
+      summary: Check whether a cluster accepts writes in this region
+      security: []
+      responses:
+        "200": {description: Every shard has a primary that may write, content: {application/json: {schema: {$ref: "#/components/schemas/Health"}}}}
+        "503": {$ref: "#/components/responses/Problem"}
   /v1/openapi.json:
     get:
       summary: Get the OpenAPI document
@@ -181,7 +189,7 @@ paths:
       description: |
         If the final snapshot cannot be created, the operation fails immediately and the data is kept. Send DELETE again with
         the same `final_snapshot_name`, a different one, or none. Deleting a cluster also ends its import.
-        It never changes the other region's bucket. Deleting a standby keeps the mirror in its own bucket too.
+        A mirror first gets the last writes and the final snapshot, and stays. Deleting a standby keeps the mirror in its own bucket too.
       parameters: [{$ref: "#/components/parameters/ifMatch"}]
       requestBody:
         required: false
@@ -930,12 +938,13 @@ components:
         kms_key_arn: {type: string, description: "Master key for encrypting the log: the ARN of an AWS KMS key (not an alias), or `file:PATH` of a key file on every host and control plane. It can be added or changed later, but not removed. Unchanged if omitted; a new cluster defaults to the control plane's `--default-kms-key-arn`"}
         encrypt_snapshots: {type: boolean, description: "Also encrypt snapshots with that key; they are then no longer plain RDB files. A new cluster with a key defaults to its source's value, or else to true from `defaults_version` 2. With version 1, PUT leaves it unchanged only if `kms_key_arn` is omitted too. From older providers and command lines, known by their `User-Agent`, an omission means false"}
         defaults_version: {type: integer, minimum: 1, maximum: 2, description: "Absent means 1. Version 2 sets aside up to 100 MiB of `node_memory` for the program, and turns on `follow-etcd-leader` for a standalone cluster whose hosts have a core for it. A new cluster defaults to its source's version, or else to the control plane's `--defaults-version`. Unchanged if omitted. A change restarts the nodes one at a time, and gets 409 while an older control plane runs"}
-        inherit: {type: array, items: {type: string}, description: "The fields that a standby takes from the primary region when it is created. Ignored in requests"}
+        inherit: {type: array, items: {type: string}, description: "The fields that a standby takes from the primary region when it is created. That request may list `node_memory`, which is then only raised, and `cluster_mode`"}
         restarted_at: {type: string, description: "Set it to the current time (RFC 3339) for a rolling restart, as `redoubt cluster restart` does. Unchanged if omitted."}
         ca_generation: {type: integer, minimum: 0, default: 0, description: "Increase it to rotate the cluster's certificate authority, as `redoubt cluster rotate-ca` does. It cannot decrease. Unchanged if omitted"}
         mirror_store: {type: string, description: "The other region's store, by its name in the control plane's `--mirror-store`. `none` stops the mirror. Unchanged if omitted. A change needs a token without a scope, and is rejected while the cluster is paired"}
         mirror_retention: {type: string, description: "How far back the mirror can be restored, such as `7d`. Unchanged if omitted. A change needs a token without a scope"}
-        standby: {type: boolean, description: "Create the standby of the cluster with this name in `mirror_store`. It cannot be changed; the status has the current role"}
+        drill: {type: boolean, description: "Begin with the latest data of `restore_from`, and keep following its users, parameters and CA. It cannot be changed"}
+        standby: {type: boolean, description: "Create the standby of the cluster with this name in `mirror_store`, or with `none` from its mirror in this region alone. It cannot be changed; the status has the current role"}
     ClusterStatus:
       type: object
       properties:
@@ -955,6 +964,7 @@ components:
         parameter_group_status: {type: string, description: "`in-sync`, or `applying` while some nodes still run with other parameters"}
         applied: {type: object, additionalProperties: {$ref: "#/components/schemas/Time"}, description: "For the ACL, its users and the parameter group: the `updated` time of the version published to the nodes"}
         stopped: {type: boolean, description: "The cluster is being deleted and none of its nodes can acknowledge writes any more"}
+        mirror_finished: {type: boolean, description: "The cluster is being deleted and nothing more is copied to its mirror"}
         pending_changes: {type: array, items: {type: string}, description: "The remaining steps, as text"}
         encryption_keys: {type: array, items: {type: string}, description: "All master keys that the cluster has used, current key first"}
         restorable_from: {$ref: "#/components/schemas/Time", description: "The earliest time that can be restored. It moves forward if you delete the snapshot at which the retained log starts"}
@@ -968,6 +978,7 @@ components:
       properties:
         role: {type: string, enum: [primary, standby]}
         generation: {type: integer}
+        peer_ca_certificate: {type: string, description: "The other region's `ca_certificate`, once it is known"}
         inherited: {type: array, items: {type: string}, description: "What the cluster has from the other region although the resources here differ: `users/NAME`, `parameters/NAME` and `num_shards`. A primary keeps each until you change it here, or set another `acl_name` or `parameter_group_name`"}
     Region:
       type: object
@@ -986,6 +997,12 @@ components:
         cancelled: {type: string, description: "In the primary region: why the last switchover was cancelled"}
         peer_phase: {type: string}
         peer_problem: {type: string, description: "Why the other region's bucket cannot be read"}
+        findings: {type: array, items: {$ref: "#/components/schemas/StandbyFinding"}}
+    StandbyFinding:
+      type: object
+      properties:
+        severity: {type: string, enum: [unfit, unknown, warning], description: "`unfit` refuses a switchover"}
+        message: {type: string}
     ChangeRegion:
       type: object
       required: [generation]
@@ -997,9 +1014,11 @@ components:
       properties:
         generation: {type: integer, minimum: 1, description: "The generation of the preview"}
         allow_data_loss: {type: boolean, description: "Must be true"}
+        allow_key_loss: {type: boolean, description: "Also accept that a standby with too little memory evicts keys"}
     PromotionPreview:
       type: object
       properties:
+        findings: {type: array, items: {$ref: "#/components/schemas/StandbyFinding"}}
         generation: {type: integer}
         heartbeat: {$ref: "#/components/schemas/Time", description: "When the primary region last reported"}
         complete_until: {$ref: "#/components/schemas/Time", description: "The standby has every write that was acknowledged before this time"}

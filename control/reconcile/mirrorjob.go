@@ -18,6 +18,8 @@ const (
 	mirrorRunning = "running"
 	// maxMirrorRetry bounds the wait after it has failed.
 	maxMirrorRetry = 10 * time.Second
+	// maxFinishTries keeps the loss of the other region from blocking a deletion.
+	maxFinishTries = 4
 )
 
 // MirrorKeeper is a Snapshotter that can delete a standby.
@@ -31,11 +33,15 @@ type MirrorKeeper interface {
 func (d *decider) mirror() bool {
 	c := &d.in.Cluster
 	created := c.Status.ObservedVersion > 0
-	if !c.Spec.Mirrored() || !created && !c.Spec.Standby {
+	standby := c.Spec.Standby && (!created || d.in.Region.Following) // one without a source needs the job until it is promoted
+	if !c.Spec.Mirrored() && !standby || !created && !c.Spec.Standby {
 		d.stopMirror("")
 		return created || !c.Spec.Standby
 	}
 	a := StartJob{Key: mirrorKeys + c.Spec.MirrorStore + "/" + c.Spec.MirrorRetention, Kind: Mirror}
+	if key := c.Spec.KMSKeyARN; key != "" {
+		a.Key += "/" + key
+	}
 	j := d.in.Jobs[a.Key]
 	if j.Err != "" {
 		d.stall("mirror store %s: %s", c.Spec.MirrorStore, j.Err)
@@ -68,6 +74,24 @@ func (d *decider) stopMirror(keep string) bool {
 		}
 	}
 	return stopped
+}
+
+// finishMirror reports whether the last copy of a deleted cluster has ended. The status records that, so that no copy
+// is made of partly deleted data.
+func (d *decider) finishMirror() bool {
+	c := &d.in.Cluster.Spec
+	if !c.Mirrored() || d.status.ObservedVersion == 0 || d.status.MirrorFinished {
+		return true
+	}
+	a := StartJob{Key: string(FinishMirror), Kind: FinishMirror}
+	if j := d.in.Jobs[a.Key]; !j.Done && !j.Running && j.Tries >= maxFinishTries {
+		d.events = append(d.events, Event{Warning: true, Reason: "MirrorIncomplete",
+			Message: "mirror store " + c.MirrorStore + " may lack the last writes and the final snapshot: " + j.Err})
+	} else if !d.job(a).Done {
+		return false
+	}
+	d.status.MirrorFinished = true
+	return true
 }
 
 // startMirror carries out a StartJob of the kind Mirror. It runs until it is stopped, so it is not queued.

@@ -23,6 +23,8 @@ type Regions interface {
 	// Run mirrors a cluster, or follows the other region, until ctx ends. It calls changed once it has started, and
 	// whenever the cluster's Region or topology may have changed.
 	Run(ctx context.Context, c *spec.Cluster, changed func()) error
+	// FinishMirror copies the last writes and snapshots of a cluster that is being deleted.
+	FinishMirror(ctx context.Context, c *spec.Cluster) error
 	// Leave takes a standby out of its pair, without contacting the other region.
 	Leave(ctx context.Context, cluster string) error
 	// Forget drops the lag of mirrors that the cluster no longer names.
@@ -44,6 +46,8 @@ type Region struct {
 	Changing bool
 	// Unchanged holds until any of this changes.
 	Unchanged []clientv3.Cmp
+	// PeerCA is the other region's ca_certificate; "": it is not known.
+	PeerCA string
 }
 
 // frozen reports whether the reconciler must leave the topology, users and parameters alone.
@@ -82,6 +86,9 @@ func (d *Driver) publish(ctx context.Context, in *observed, access Access) error
 		return nil
 	}
 	heir, ok := d.cfg.Shards.(Heir)
+	if ok && c.Spec.Drill {
+		return publishDrill(ctx, heir, in)
+	}
 	if !ok || r.Generation == 0 && c.Status.Region == nil {
 		return d.cfg.Shards.Project(ctx, c.Name, local)
 	}
@@ -137,7 +144,7 @@ func (d *decider) describeRegion() {
 		d.status.Region = nil
 		return
 	}
-	now := &spec.RegionStatus{Role: spec.RolePrimary, Generation: r.Generation, Inherited: d.in.Inherited}
+	now := &spec.RegionStatus{Role: spec.RolePrimary, Generation: r.Generation, Inherited: d.in.Inherited, PeerCACertificate: r.PeerCA}
 	if r.Following {
 		now.Role = spec.RoleStandby
 	}

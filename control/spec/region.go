@@ -17,6 +17,8 @@ type RegionStatus struct {
 	// Inherited lists what the cluster has from the other region although its resources here say otherwise:
 	// users/<name>, parameters/<name> and num_shards.
 	Inherited []string `json:"inherited,omitempty"`
+	// PeerCACertificate is the other region's ca_certificate, once it is known.
+	PeerCACertificate string `json:"peer_ca_certificate,omitempty"`
 }
 
 // KeepMirror gives c the mirror of was, and the role that it was created with.
@@ -39,7 +41,7 @@ func (c *Cluster) validateMirror(p *Problems) {
 		p.check("mirror_retention", err)
 	}
 	if c.Standby && c.MirrorStore == "" {
-		p.add("mirror_store", "is required for a standby: the store of the primary region")
+		p.add("mirror_store", "is required for a standby: the store of the primary region, or none if that is gone")
 	}
 	if c.Standby && (c.SnapshotName != "" || len(c.SnapshotURIs) > 0 || c.RestoreFrom != "") {
 		p.add("standby", "a standby gets its data from the primary region, not from a snapshot or another cluster")

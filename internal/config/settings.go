@@ -28,6 +28,8 @@ var sections = []section{
 			Help: "server-side encryption of objects: AES256, aws:kms or aws:kms:dsse"},
 		{Name: "store-kms-key", Kind: text, DefaultNote: "the account's key", Places: Node, Help: "ID or ARN of the KMS key for aws:kms"},
 		{Name: "region", Kind: text, DefaultNote: "from the AWS configuration", Places: Node, Help: "region of the bucket"},
+		{Name: "peer-store", Kind: list, Places: Node,
+			Help: "the other region's store, as s3://bucket/prefix with the options of the control plane's mirror-store; a promotion there stops writes here even if no mirror runs"},
 	}},
 
 	{"Network", []*Setting{
@@ -132,6 +134,8 @@ var sections = []section{
 			Help: "move the primary to the replica nearest to etcd's leader by a planned failover, which lowers write latency across zones"},
 		{Name: "resume-connections", Kind: Switch, Default: "yes", Places: Node | DevConf | Runtime | Group,
 			Help: "log the replies of forwarded connections, so that they survive a crash of the primary and each command runs exactly once: yes or no"},
+		{Name: "standby-disconnect", Kind: oneOf("auto", "yes", "no"), Default: "auto", Places: Node | DevConf | Runtime | Group,
+			Help: "in a former primary region, disconnect writers, publishers and subscribers, so that they follow a DNS change; auto does so unless an earlier release created the pair"},
 		{Name: "replica-fresh-reads", Kind: Switch, Default: "no", Places: Node | DevConf | Runtime | Group,
 			Help: "make reads on a replica wait until they cannot be stale; a client can override this with CLIENT FRESH"},
 		{Name: "replica-fresh-timeout", Kind: Integer(1, 60_000), Default: "2000", Places: Runtime | Group,

@@ -1,6 +1,7 @@
 package regions
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"strings"
@@ -24,12 +25,16 @@ var _ reconcile.Regions = (*Service)(nil)
 
 // CreateStandby implements reconcile.Regions.
 func (s *Service) CreateStandby(ctx context.Context, c *spec.Cluster, progress func(string)) error {
-	if err := s.CheckStore(c.MirrorStore); err != nil {
+	if err := s.CheckStore(c.MirrorStore); err != nil && c.Mirrored() {
 		return err
 	}
 	return s.with(ctx, c, func(r *region.Region) error {
 		report := func(text string) { progress(managedCommands.Replace(text)) }
-		if _, err := r.CreateStandby(ctx, region.Options{Progress: report}); err != nil {
+		create := r.CreateStandby
+		if !c.Mirrored() {
+			create = r.AdoptMirror
+		}
+		if _, err := create(ctx, region.Options{Progress: report}); err != nil {
 			return Failure{err}
 		}
 		if len(c.Inherit) == 0 {
@@ -41,32 +46,47 @@ func (s *Service) CreateStandby(ctx context.Context, c *spec.Cluster, progress f
 
 // Run implements reconcile.Regions.
 func (s *Service) Run(ctx context.Context, c *spec.Cluster, changed func()) error {
-	if err := s.CheckStore(c.MirrorStore); err != nil {
+	if err := s.CheckStore(c.MirrorStore); err != nil && c.Mirrored() {
 		return err
 	}
 	if err := s.Forget(ctx, c); err != nil {
 		return err
 	}
-	return s.with(ctx, c, func(r *region.Region) error {
-		if err := s.rebuild(ctx, c.Name, r); err != nil {
+	return s.configured(ctx, c, func(cfg region.Config) error {
+		r := region.Open(cfg)
+		if err := s.rebuild(ctx, c, r); err != nil {
 			return err
 		}
 		var polling sync.WaitGroup
 		defer polling.Wait()
-		ctx, cancel := context.WithCancel(ctx)
-		defer cancel()
+		ctx, cancel := context.WithCancelCause(ctx)
+		defer cancel(nil)
 		polling.Go(func() { s.poll(ctx, c.Name, changed) })
-		return r.Run(ctx)
+		switch {
+		case !c.Mirrored():
+			return r.RunAlone(ctx)
+		case lacksKeys(c, cfg.Cluster):
+			polling.Go(func() { cancel(s.awaitKeys(ctx, c.Name)) })
+		default:
+			polling.Go(func() { (&exchange{service: s, own: cfg.Cluster, other: cfg.Other}).run(ctx) })
+		}
+		err := r.Run(ctx)
+		return cmp.Or(context.Cause(ctx), err)
 	})
 }
 
 // rebuild creates a standby's shards again if etcd has lost them. A recovery leaves that to the mirror in the bucket.
-func (s *Service) rebuild(ctx context.Context, cluster string, r *region.Region) error {
+func (s *Service) rebuild(ctx context.Context, c *spec.Cluster, r *region.Region) error {
+	cluster := c.Name
 	topology, err := etcdfence.OpenCluster(s.Etcd, cluster, etcdfence.Options{}).Topology(ctx)
 	if err != nil {
 		return err
 	}
 	if first, err := etcdfence.Open(s.Etcd, cluster, topology.Members()[0], etcdfence.Options{}).State(ctx); err != nil || first.Initialized {
+		return err
+	}
+	if !c.Mirrored() {
+		_, err = r.AdoptMirror(ctx, region.Options{})
 		return err
 	}
 	st, err := r.Status(ctx)
@@ -76,7 +96,7 @@ func (s *Service) rebuild(ctx context.Context, cluster string, r *region.Region)
 	return err
 }
 
-// poll calls changed for a cluster's record and members, and again whenever they differ.
+// poll calls changed for a cluster's record, members and other CA, and again whenever they differ.
 func (s *Service) poll(ctx context.Context, cluster string, changed func()) {
 	keys := etcdfence.OpenCluster(s.Etcd, cluster, etcdfence.Options{})
 	for seen := ""; ctx.Err() == nil; _ = backoff.Sleep(ctx, pollEvery) {
@@ -84,12 +104,18 @@ func (s *Service) poll(ctx context.Context, cluster string, changed func()) {
 		if err != nil {
 			continue // the reconciler reports that etcd is unavailable
 		}
+		ca, _ := s.peerCA(ctx, cluster)
 		topology, err := keys.Topology(ctx)
-		if now := fmt.Sprint(regionOf(record), topology.Members()); err == nil && now != seen {
+		if now := fmt.Sprint(regionOf(record), ca, topology.Members()); err == nil && now != seen {
 			seen = now
 			changed()
 		}
 	}
+}
+
+// FinishMirror implements reconcile.Regions.
+func (s *Service) FinishMirror(ctx context.Context, c *spec.Cluster) error {
+	return s.with(ctx, c, func(r *region.Region) error { return r.FinishMirror(ctx) })
 }
 
 // Leave implements reconcile.Regions.

@@ -21,7 +21,6 @@ import (
 	"github.com/redoubtdb/redoubt/control/store"
 	"github.com/redoubtdb/redoubt/internal/app/region"
 	"github.com/redoubtdb/redoubt/internal/storage/autosnap"
-	"github.com/redoubtdb/redoubt/internal/storage/clusterlog"
 	"github.com/redoubtdb/redoubt/internal/storage/region/mirror"
 	"github.com/redoubtdb/redoubt/s3segments"
 )
@@ -57,12 +56,17 @@ func (s *Service) open(ctx context.Context, store s3segments.Config, cluster str
 
 // with opens a cluster's region for one call. The other store may be missing, because a promotion does not need it.
 func (s *Service) with(ctx context.Context, c *spec.Cluster, use func(*region.Region) error) error {
+	return s.configured(ctx, c, func(cfg region.Config) error { return use(region.Open(cfg)) })
+}
+
+// configured opens the stores of a cluster's region for one call.
+func (s *Service) configured(ctx context.Context, c *spec.Cluster, use func(region.Config) error) error {
 	own, err := s.open(ctx, s.Own, c.Name)
 	if err != nil {
 		return err
 	}
 	defer own.Close()
-	cfg := region.Config{Cluster: clusterlog.Open(s.Etcd, own, nil, c.Name, s.Logger.With("cluster", c.Name))}
+	cfg := region.Config{Cluster: s.history(ctx, own, c.Name)}
 	cfg.Mirror.TempDir, cfg.Mirror.Retention = s.TempDir, mirror.DefaultRetention
 	cfg.Mirror.Extra = func(ctx context.Context) (map[string]string, error) { return s.heritage(ctx, c.Name) }
 	if c.MirrorRetention != "" {
@@ -75,12 +79,18 @@ func (s *Service) with(ctx context.Context, c *spec.Cluster, use func(*region.Re
 			return err
 		}
 		defer cfg.Other.Close()
+		cfg.Mirror.Plain = (&exchange{own: cfg.Cluster, other: cfg.Other}).plain
+		if lacksKeys(c, cfg.Cluster) {
+			withholdUsers(&cfg.Mirror)
+		}
 	}
 	if s.CopyState {
-		if cfg.Mirror.Control, err = s.open(ctx, s.Own, "_control"); err != nil {
+		root, err := s.open(ctx, s.Own, "")
+		if err != nil {
 			return err
 		}
-		defer cfg.Mirror.Control.Close()
+		defer root.Close()
+		cfg.Mirror.Control, cfg.Mirror.Server = root.Folder(mirror.ControlFolder), root.Folder(mirror.ServerFolder)
 	}
-	return use(region.Open(cfg))
+	return use(cfg)
 }

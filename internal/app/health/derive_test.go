@@ -17,6 +17,7 @@ import (
 	"github.com/redoubtdb/redoubt/internal/app/doctor"
 	"github.com/redoubtdb/redoubt/internal/storage/damage"
 	"github.com/redoubtdb/redoubt/internal/storage/region/mirror"
+	"github.com/redoubtdb/redoubt/internal/storage/region/pairing/fitness"
 	"github.com/redoubtdb/redoubt/internal/storage/scrub"
 	"github.com/redoubtdb/redoubt/internal/telemetry/condition"
 	"github.com/redoubtdb/redoubt/internal/telemetry/insight"
@@ -82,6 +83,8 @@ func TestDerive(t *testing.T) {
 		{"dead member", "warning VoterDown a", func(f *fixture) { f.machine.Serving = false }},
 		{"waiting", "warning MachineNotReady a", func(f *fixture) { f.machine.Problem = "x" }},
 		{"dead agent", "warning AgentDown a", func(f *fixture) { delete(f.Fleet.Hosts, "a") }},
+		{"halted", "critical ControlPlaneHalted", func(f *fixture) { f.Fleet.Control.Halted = "why" }},
+		{"corrupt member", "critical EtcdMembersDiffer", func(f *fixture) { f.Fleet.Control.Differing = []string{"main"} }},
 		{"no control plane", "warning NoControlPlane", func(f *fixture) { f.Fleet.Elected = false }},
 		{"older server", "unknown ReportMissing a", func(f *fixture) { f.machine.Vitals = nil }},
 		{"old measurement", "unknown ReportMissing a", func(f *fixture) { f.machine.Vitals.Age = time.Minute }},
@@ -128,6 +131,8 @@ func TestDerive(t *testing.T) {
 		{"silent mirror", "warning MirrorFailing shop", func(f *fixture) { f.cluster.Mirrors[0].Reported = now.Add(-time.Minute) }},
 		{"failing mirror", "critical MirrorFailing shop", func(f *fixture) { f.cluster.Mirrors[0].Error = "x" }},
 		{"slow mirror", "warning MirrorLagging shop", func(f *fixture) { f.cluster.Mirrors[0].AsOf = now.Add(-time.Minute) }},
+		{"unfit standby", "warning StandbyUnfit shop", func(f *fixture) { f.cluster.Standby = fitness.Findings{{Severity: fitness.Unfit, Message: "x"}} }},
+		{"unchecked standby", "unknown ReportMissing shop", func(f *fixture) { f.cluster.Standby = fitness.Findings{{Severity: fitness.Unknown, Message: "x"}} }},
 		{"stalled standby", "warning StandbyStalled shop", func(f *fixture) { f.primary.Vitals.StandbyError = "x" }},
 		{"not renewed", "warning CertificateExpiring shop", func(f *fixture) { f.cluster.Certificates[0].All[0].Until = now.Add(day) }},
 	} {

@@ -18,6 +18,7 @@ import (
 	"github.com/redoubtdb/redoubt/internal/crypto/pki"
 	"github.com/redoubtdb/redoubt/internal/storage/clusterlog"
 	"github.com/redoubtdb/redoubt/internal/storage/region/mirror"
+	"github.com/redoubtdb/redoubt/internal/storage/region/pairing/pairstore"
 	"github.com/redoubtdb/redoubt/internal/storage/scrub"
 	"github.com/redoubtdb/redoubt/node/observer"
 )
@@ -91,6 +92,9 @@ func readFleet(ctx context.Context, etcd *clientv3.Client) (*Fleet, error) {
 		}
 	}
 	f := &Fleet{Elected: candidates.Count > 0, Hosts: hosts.Hosts}
+	if f.Control, err = ReadControlFindings(ctx, etcd); err != nil {
+		return nil, err
+	}
 	for _, r := range clusters {
 		name := r.Spec.Name
 		c := Cluster{Spec: r.Spec, Created: r.Created, Deleting: r.Deleting != nil, Backups: backups[name], Certificates: certificatesOf(name, hosts)}
@@ -147,6 +151,9 @@ func (c *Cluster) readLive(ctx context.Context, etcd *clientv3.Client, o *observ
 		return err
 	}
 	if c.Mirrors, err = mirror.Statuses(ctx, etcd, c.Spec.Name); err != nil {
+		return err
+	}
+	if c.Standby, err = pairstore.Findings(ctx, etcd, c.Spec.Name); err != nil {
 		return err
 	}
 	c.Live, c.Scrubs = live, scrubs.Shards

@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/rand"
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -59,6 +60,9 @@ func (r *Region) pair(ctx context.Context, v pairing.View) error {
 	if err := r.checkSides(ctx, v); err != nil {
 		return err
 	}
+	if err := r.checkPairing(ctx); err != nil {
+		return err
+	}
 	side := func(record *pairing.Record, store *s3segments.Store) pairing.Side {
 		return pairing.Side{Record: record, NewID: strings.ToLower(rand.Text()[:16]), Store: store.URL("")}
 	}
@@ -89,9 +93,9 @@ func (r *Region) checkSides(ctx context.Context, v pairing.View) error {
 	}
 	switch owner, err := s3segments.NewShard(r.cfg.Other, 0).Owner(ctx); {
 	case err != nil:
-		return err
+		return fmt.Errorf("%w; %s", err, withoutSource)
 	case owner == nil:
-		return pairing.Refuse("%s has no cluster; a standby needs the same cluster name as its source", r.cfg.Other.URL(""))
+		return pairing.Refuse("%s has no cluster; a standby needs the same cluster name as its source; %s", r.cfg.Other.URL(""), withoutSource)
 	}
 	switch other, err := mirror.HoldsOther(ctx, c.Store, r.cfg.Other); {
 	case err != nil:

@@ -10,12 +10,15 @@ import (
 	"github.com/redoubtdb/redoubt/internal/storage/region/bucketfeed"
 	"github.com/redoubtdb/redoubt/internal/storage/region/mirror"
 	"github.com/redoubtdb/redoubt/internal/storage/region/pairing"
+	"github.com/redoubtdb/redoubt/internal/storage/region/pairing/fitness"
 	"github.com/redoubtdb/redoubt/s3segments"
 )
 
 // Plan says how far a standby's data reaches. A promotion keeps at least that much.
 type Plan struct {
 	Generation uint64 `json:"generation"`
+	// Findings do not prevent the promotion, except that evictions need Options.AllowKeyLoss.
+	Findings fitness.Findings `json:"findings,omitempty"`
 	// Heartbeat is when the primary region's mirror last reported. Every write that was acknowledged before
 	// CompleteUntil is here. Both are zero if there is no report.
 	Heartbeat     time.Time `json:"heartbeat,omitzero"`
@@ -41,7 +44,11 @@ func (r *Region) PlanPromotion(ctx context.Context) (*Plan, error) {
 	if _, err := pairing.Promote(o.View); err != nil {
 		return nil, err
 	}
-	return r.plan(ctx, o.View)
+	p, err := r.plan(ctx, o.View)
+	if err == nil {
+		p.Findings = append(p.Findings, repairWarnings(ctx, r.cfg.Cluster, o.View.Shards)...)
+	}
+	return p, err
 }
 
 func (r *Region) plan(ctx context.Context, v pairing.View) (*Plan, error) {
@@ -69,10 +76,30 @@ func (r *Region) plan(ctx context.Context, v pairing.View) (*Plan, error) {
 		p.Shards[i], err = r.reach(ctx, members[i])
 		return err
 	})
+	if err == nil && !v.Own.In(pairing.Promoting, pairing.TakingOver, pairing.Promoted) { // those can only continue
+		if p.Findings, err = r.promotionFindings(ctx, v.Own); err == nil {
+			err = refuseUnfit(p.Findings, fitness.PromoteAndEvict)
+		}
+	}
 	if beat != nil && filled && beat.Term+1 >= v.Own.Generation {
 		p.Heartbeat, p.CompleteUntil = beat.Reported, completeUntil(beat, p.Shards)
+		p.Findings = append(p.Findings, unmirrored(beat, p.Shards)...)
 	}
 	return p, err
+}
+
+// unmirrored warns of the entries that the source's etcd has reported, and that have not arrived.
+func unmirrored(beat *mirror.Heartbeat, shards []Reach) fitness.Findings {
+	var entries uint64
+	for _, s := range shards {
+		entries += max(beat.Tails[s.Shard], s.Seq) - s.Seq
+	}
+	if entries == 0 {
+		return nil
+	}
+	return fitness.Findings{{Severity: fitness.Warning, Message: fmt.Sprintf("at %s, the primary region's etcd was running and had log entries that are not here (%d). "+
+		"A promotion loses their writes. If only that region's bucket is down, they arrive once it is back, and `redoubt switchover` then loses nothing",
+		beat.Reported.Format(time.RFC3339), entries)}}
 }
 
 // completeUntil is the time that the mirror has reported, unless the bucket has since lost entries.
@@ -112,9 +139,6 @@ func (r *Region) reach(ctx context.Context, number int) (Reach, error) {
 		return Reach{}, pairing.Refuse("%s is damaged: %v. %s", c.Store.URL(damage.Key), damage.Err, fmt.Sprintf(remedy, number))
 	case err != nil:
 		return Reach{}, err
-	case end.Seq < st.Sealed.Seq:
-		return Reach{}, pairing.Refuse("shard %d is at entry %d, but this region's bucket can rebuild it only up to entry %d. %s",
-			number, st.Sealed.Seq, end.Seq, fmt.Sprintf(remedy, number))
 	case end.Seq == known.Seq && !known.Time.IsZero():
 		end = known
 	}
@@ -127,7 +151,10 @@ func (r *Region) Promote(ctx context.Context, o Options) (*Status, error) {
 	err := r.request(ctx, o, nil, func(v pairing.View) (*pairing.Record, error) {
 		next, err := pairing.Promote(v)
 		if next != nil {
-			_, err = r.plan(ctx, v)
+			var p *Plan
+			if p, err = r.plan(ctx, v); err == nil && !o.AllowKeyLoss {
+				err = refuseUnfit(p.Findings, fitness.Promote)
+			}
 		}
 		if err == nil && lacksShard(v) { // this region's etcd is new
 			if v.Own.OwnsLog() {

@@ -40,6 +40,8 @@ type site struct {
 	other *site
 
 	standalone bool // its nodes do not run in cluster mode
+	lookout    bool // its nodes read the other region's records
+	masterKeys []string
 
 	stopDaemon func()
 	nodes      []func() // stop them
@@ -122,6 +124,10 @@ func (s *site) startNode(shard int) {
 		Cluster: clusterName, NodeID: id, Shard: shard, Listen: fmt.Sprint("127.0.0.1:", 7000+shard), ClusterEnabled: !s.standalone,
 		Network: p.Network, Etcd: p.Etcd, Store: p.Store, SegmentAge: time.Second, Logger: s.log,
 	}
+	if s.lookout {
+		cfg.PeerStores = append(cfg.PeerStores, s.cfg.Other)
+	}
+	cfg.EncryptionKeys = s.masterKeys
 	s.nodes = append(s.nodes, s.background(func(ctx context.Context) {
 		for err := node.ErrRestart; errors.Is(err, node.ErrRestart); s.log.Info("the node has exited", "err", err) {
 			var n *node.Node

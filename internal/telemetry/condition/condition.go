@@ -12,6 +12,8 @@ const (
 	VoterDown          = "VoterDown"
 	AgentDown          = "AgentDown"
 	NoControlPlane     = "NoControlPlane"
+	ControlPlaneHalted = "ControlPlaneHalted"
+	EtcdMembersDiffer  = "EtcdMembersDiffer"
 	DiskSpace          = "DiskSpace"
 	EtcdSpace          = "EtcdSpace"
 	QuotaTooSmall      = "QuotaTooSmall"
@@ -42,6 +44,7 @@ const (
 	MirrorFailing       = "MirrorFailing"
 	MirrorLagging       = "MirrorLagging"
 	StandbyStalled      = "StandbyStalled"
+	StandbyUnfit        = "StandbyUnfit"
 )
 
 // Conditions of both.

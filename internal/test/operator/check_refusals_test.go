@@ -26,7 +26,7 @@ type state map[string]string
 
 var (
 	// Any other object counts, including kinds that are added later.
-	routineObjects  = regexp.MustCompile(`/(segments|spills|rescue|mirror|gc|_damage|_control/state|_server/heartbeats)/|/(machines|mirrored).json|/snapshots/auto`)
+	routineObjects  = regexp.MustCompile(`/(segments|spills|rescue|mirror|gc|_damage|_control/state|_server/heartbeats)/|/(machines|mirrored|pair/report).json|/snapshots/auto`)
 	mirroredObjects = regexp.MustCompile(`/(snapshots|keys)/`)
 	otherRegion     = strings.NewReplacer("east/", "west/", "west/", "east/")
 
@@ -127,7 +127,7 @@ func (r *region) keys() state {
 	s := state{}
 	for _, kv := range all.Kvs {
 		switch key := string(kv.Key); {
-		case kv.Lease != 0, key == "/redoubt-server/health":
+		case kv.Lease != 0, key == "/redoubt-server/health", key == "/redoubt-server/heartbeat":
 		case resourceKeys.MatchString(key):
 			var resource struct{ Spec, Deleting json.RawMessage }
 			err := json.Unmarshal(kv.Value, &resource)

@@ -58,6 +58,8 @@ type Engine struct {
 	Users   *users.Registry
 	Fresh   *fresh.Gate // of reads that must not be stale; somebody has to Run it
 
+	Dismissing atomic.Bool // the region is a former primary that sends its clients away, see dismiss.go
+
 	LoginKey   *LoginKey
 	Resumables Resumables
 	DataID     atomic.Uint64 // identifies the copy of the data in memory: each load draws a new one
@@ -93,6 +95,7 @@ type Engine struct {
 	pause         pausing
 	frozen        frozen
 	quarantined   bool           // see Quarantine
+	Irreplaceable bool           // StepDown quarantines the data instead of dropping it
 	Router        routing.Router // which slots are served here
 	Moves         moves.Executor // of slots to and from this shard
 	SumPoint      sumpoint.Point // starts the checksums of a verification

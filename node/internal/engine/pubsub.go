@@ -42,7 +42,16 @@ func (c subscriber) SetMemory(bytes int64) { c.s.listenMemory = bytes }
 func (c subscriber) Close(err error)       { c.s.end(err) }
 func (c subscriber) InTransaction() bool   { return c.s.e.inExec }
 func (c subscriber) ForceReply(on bool)    { c.s.loud = on }
-func (c subscriber) MarkPublished()        { c.s.e.undo.published = true }
+
+func (c subscriber) MarkPublished() {
+	s, e := c.s, c.s.e
+	if s == e.scripts.client && e.scripts.run != nil {
+		s = e.scripts.run.by
+	}
+	if e.undo.published = true; !s.readonly {
+		s.dismiss() // messages do not cross regions
+	}
+}
 
 // Subscribed reports whether the client is in pub/sub mode. The lock is not needed.
 func (s *Session) Subscribed() bool { return s.subscribed.Load() }

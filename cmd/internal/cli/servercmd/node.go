@@ -1,6 +1,7 @@
 package servercmd
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"os"
@@ -19,6 +20,7 @@ import (
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/usage"
 	"github.com/redoubtdb/redoubt/internal/config"
 	"github.com/redoubtdb/redoubt/internal/crypto/tlsfiles"
+	"github.com/redoubtdb/redoubt/internal/storage/region/writable"
 	"github.com/redoubtdb/redoubt/internal/telemetry/certexpiry"
 	"github.com/redoubtdb/redoubt/internal/telemetry/metricsserver"
 	"github.com/redoubtdb/redoubt/node"
@@ -31,6 +33,7 @@ type nodeOptions struct {
 
 	conn                connect.Options
 	encryption          connect.Encryption
+	peerStores          []string
 	listen              string
 	tls                 tlsOptions
 	snapshots           SnapshotOptions
@@ -116,7 +119,7 @@ func NewNode() *cobra.Command {
 func (o *nodeOptions) fields() config.Fields {
 	return config.Join(
 		config.FieldsOf(&o.cfg), o.conn.Fields(), o.encryption.Fields(), o.tls.fields(), o.snapshots.Fields(), o.audit.Fields(), o.metrics.fields(),
-		config.Fields{"listen": &o.listen, "log-level": &o.logLevel, "log-format": &o.logFormat},
+		config.Fields{"peer-store": &o.peerStores, "listen": &o.listen, "log-level": &o.logLevel, "log-format": &o.logFormat},
 	)
 }
 
@@ -190,6 +193,9 @@ func runNode(cmd *cobra.Command, o *nodeOptions) (err error) {
 	cfg.Listen, cfg.TLS, cfg.Directives = listen, tlsConfig, o.redis.Directives
 	cfg.Snapshots, cfg.EncryptionKeys, cfg.EncryptSnapshots = snapshots, o.encryption.Specs, o.encryption.Snapshots
 	cfg.Logger, cfg.LogLevel, cfg.Metrics = log, level, registry
+	if cfg.PeerStores, err = openPeerStores(ctx, o.peerStores, cfg.Cluster, log); err != nil {
+		return usage.Errorf(cmd, "%w", err)
+	}
 	if err := cfg.Check(); err != nil {
 		return usage.Errorf(cmd, "%w", err)
 	}
@@ -206,7 +212,9 @@ func runNode(cmd *cobra.Command, o *nodeOptions) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, n.Close()) }()
-	m, err := o.metrics.start(ctx, registry, func() error { return node.CheckReady(n) })
+	writes := &writable.Cached{Check: func(ctx context.Context) error { return writable.Shard(ctx, cli, cfg.Cluster, cfg.Shard) }}
+	m, err := o.metrics.start(ctx, registry, func() error { return node.CheckReady(n) },
+		metricsserver.Route{Pattern: "GET /writable", Handler: writes, Health: true})
 	if err != nil {
 		return err
 	}

@@ -58,6 +58,9 @@ func (a *Applier) try(ctx context.Context) (*Catalog, error) {
 	if err != nil || stored.Number == 0 {
 		return nil, err
 	}
+	if err := a.journal.unstage(ctx, stored); err != nil { // the copier may be gone
+		return nil, err
+	}
 	c, err := stored.decrypted(ctx, a.Local.Keys)
 	if err != nil || c.Adopted || c.Closed && !a.Final {
 		return c, err
@@ -84,7 +87,7 @@ func adopt(ctx context.Context, j *journal, term uint64) error {
 }
 
 func (a *Applier) apply(ctx context.Context, w *writer, c *Catalog) error {
-	if err := w.putSettings(ctx, c.Settings); err != nil {
+	if err := w.applySettings(ctx, c); err != nil {
 		return err
 	}
 	for _, n := range c.Topology.Members() {

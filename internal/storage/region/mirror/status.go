@@ -11,10 +11,11 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/redoubtdb/redoubt/s3segments"
+	"github.com/redoubtdb/redoubt/snapshot"
 )
 
 const (
-	heartbeatKey = "mirror/heartbeat.json"
+	heartbeatKey = snapshot.MirrorHeartbeatKey
 	// silentAfter is the age of a Status at which its copier counts as stopped or cut off.
 	silentAfter = 4 * heartbeatEvery
 	// pairID is the key of a pair's Status, in either direction.
@@ -90,12 +91,14 @@ func (s Status) key(cluster string) string {
 	return statusKey(cluster, s.Destination)
 }
 
-// Heartbeat is a Status as the destination stores it.
+// Heartbeat is a Status as the destination stores it. Package snapshot reads AsOf and Ends.
 type Heartbeat struct {
 	Status
 	// Ends has the last entry that was copied of each shard, once the copier has completed a round. AsOf holds only
 	// while the destination still has those entries.
 	Ends map[int]uint64 `json:"ends,omitempty"`
+	// Tails has each shard's last entry in the source's etcd, as far as that is known.
+	Tails map[int]uint64 `json:"tails,omitempty"`
 }
 
 // ReadHeartbeat returns the last report that has reached a bucket, or nil.

@@ -68,12 +68,18 @@ type Record struct {
 	Region     string    `json:"region"` // a random ID
 	Peer       string    `json:"peer"`   // the other region's ID
 	PeerStore  string    `json:"peer_store"`
+	// PairedIn is the pair's first generation. It is 0 if an earlier release has created the pair or continued its records.
+	PairedIn uint64 `json:"paired_in,omitempty"`
 	// Seen is the number of the other region's last record that this region has acted on.
 	Seen uint64 `json:"seen,omitempty"`
 
 	// Deadline is when an undecided switchover is cancelled. Cancelled says why one was.
 	Deadline  time.Time `json:"deadline,omitzero"`
 	Cancelled string    `json:"cancelled,omitempty"`
+	// MayBeStopped marks a cancellation that the standby has recorded, after the logs may have been ended.
+	MayBeStopped bool `json:"may_be_stopped,omitempty"`
+	// Declined says why a standby is not fit for the switchover of the record that it has Seen.
+	Declined string `json:"declined,omitempty"`
 	// Retries counts how often a promotion has frozen its shards too early.
 	Retries int `json:"retries,omitempty"`
 
@@ -103,8 +109,16 @@ func (r *Record) Role() Role {
 	return RoleNone
 }
 
+// HasStandby reports whether one region of the pair follows the other, and no change of roles is decided.
+func (r *Record) HasStandby() bool { return r.In(Primary, Requested, Switching, Following, Ready) }
+
 // OwnsLog reports whether the region may write the log, as far as its own records show.
 func (r *Record) OwnsLog() bool { return r.Role() != RoleStandby || r.In(TakingOver) }
+
+// FormerPrimary reports whether the region has been its pair's primary, and the other region's takeover is decided.
+func (r *Record) FormerPrimary() bool {
+	return r.In(Released, Rejoining) || r.In(Following, Ready, Left) && r.Generation > max(r.PairedIn, 1)
+}
 
 // MinEpochBase is above the epochs of every history that a promotion has discarded.
 func (r *Record) MinEpochBase() int64 {
@@ -146,7 +160,7 @@ func (r *Record) point(shard int) Point {
 func (r *Record) next(phase Phase, now time.Time) *Record {
 	return &Record{
 		Format: format, Number: r.Number + 1, Generation: r.Generation, Phase: phase, Time: now.UTC(),
-		Region: r.Region, Peer: r.Peer, PeerStore: r.PeerStore, Seen: r.Seen,
+		Region: r.Region, Peer: r.Peer, PeerStore: r.PeerStore, Seen: r.Seen, PairedIn: r.PairedIn,
 	}
 }
 

@@ -44,6 +44,8 @@ type View struct {
 	Removed []int
 	// Obstacle says why the region cannot switch over. It is needed only while Requested, or while Following a peer that is Switching.
 	Obstacle string
+	// Unfit says why the standby must not take over. It is needed only while Asked.
+	Unfit string
 	// Unread says that the bucket, read after Shards, has entries beyond them. It is needed only while Promoting.
 	Unread bool
 	Now    time.Time
@@ -62,6 +64,13 @@ func (v View) peerIn(phases ...Phase) bool {
 	return v.peer().In(phases...) && v.Peer.Generation == v.Own.Generation
 }
 
+// Asked reports whether this region is a standby that has yet to answer a switchover.
+func (v View) Asked() bool {
+	return v.Own.In(Following, Ready) && v.peerIn(Switching) && !v.Own.declines(v.Peer) && (v.Own.In(Following) || v.Own.Seen != v.Peer.Number)
+}
+
+func (r *Record) declines(request *Record) bool { return r.Declined != "" && r.Seen == request.Number }
+
 // Deposed reports whether the other region has been promoted, and this one has not yet reacted.
 // A region that has left the pair stays outside it.
 func (v View) Deposed() bool {
@@ -78,6 +87,11 @@ func (v View) peerIndependent() bool {
 // replaced reports whether the other region has continued with another standby.
 func (v View) replaced() bool {
 	return v.Peer != nil && v.Peer.Region == v.Own.Peer && v.Peer.Peer != v.Own.Region && v.Peer.Generation > v.Own.Generation
+}
+
+// Superseded reports whether this region may still be writing, although the other one has been promoted since.
+func (v View) Superseded() bool {
+	return v.Own != nil && v.Own.OwnsLog() && (v.Deposed() || v.replaced() && v.Own.Role() == RolePrimary)
 }
 
 // where returns the pointers of the shards that match.

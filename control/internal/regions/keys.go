@@ -1,0 +1,80 @@
+package regions
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/redoubtdb/redoubt/control/spec"
+	"github.com/redoubtdb/redoubt/internal/base/backoff"
+	"github.com/redoubtdb/redoubt/internal/crypto/keyring"
+	"github.com/redoubtdb/redoubt/internal/crypto/masterkey"
+	"github.com/redoubtdb/redoubt/internal/storage/clusterlog"
+	"github.com/redoubtdb/redoubt/internal/storage/region/mirror"
+	"github.com/redoubtdb/redoubt/s3segments"
+)
+
+// resource reads a cluster's current spec and status.
+func (s *Service) resource(ctx context.Context, cluster string) (c spec.Cluster, status spec.ClusterStatus, _ error) {
+	found, err := s.Store.Clusters.Get(ctx, cluster)
+	if err != nil {
+		return c, status, err
+	}
+	if len(found.Status) > 0 {
+		err = json.Unmarshal(found.Status, &status)
+	}
+	return found.Spec, status, err
+}
+
+// masterKeys opens a cluster's present and earlier keys. The result is nil if it is not encrypted.
+func (s *Service) masterKeys(ctx context.Context, cluster string) (*masterkey.Keys, error) {
+	c, status, err := s.resource(ctx, cluster)
+	if err != nil || c.EncryptionKey() == "" {
+		return nil, err
+	}
+	keys, err := masterkey.Open(slices.Compact(append([]string{c.EncryptionKey()}, status.EncryptionKeys...)))
+	if err != nil { // an earlier key's file may be gone
+		keys, err = masterkey.Open([]string{c.EncryptionKey()})
+	}
+	if err != nil {
+		return nil, fmt.Errorf("open the cluster's master key: %w", err)
+	}
+	return keys, nil
+}
+
+// history opens a cluster in this region. If its keys cannot be opened, only the requests that need them fail.
+func (s *Service) history(ctx context.Context, own *s3segments.Store, cluster string) *clusterlog.Cluster {
+	master, _ := s.masterKeys(ctx, cluster)
+	return clusterlog.Open(s.Etcd, own, keyring.New(master, own, cluster), cluster, s.Logger.With("cluster", cluster))
+}
+
+func lacksKeys(c *spec.Cluster, opened *clusterlog.Cluster) bool {
+	return c.EncryptionKey() != "" && opened.Keys.MasterKey() == ""
+}
+
+var errKeysArrived = errors.New("restarting, because the cluster's master key can now be read")
+
+// withholdUsers makes the mirror of an encrypted cluster whose keys cannot be opened copy the log, but no settings.
+// Those that an older standby needs in plain text are copied as before.
+func withholdUsers(cfg *mirror.Config) {
+	extra, isPlain := cfg.Extra, cfg.Plain
+	cfg.Extra = func(ctx context.Context) (map[string]string, error) {
+		if plain, err := isPlain(ctx); err != nil || !plain {
+			return nil, cmp.Or(err, fmt.Errorf("%w: this control plane cannot read the cluster's kms_key_arn", masterkey.ErrMissing))
+		}
+		return extra(ctx)
+	}
+}
+
+// awaitKeys returns errKeysArrived once a cluster's keys can be opened, or ctx's error.
+func (s *Service) awaitKeys(ctx context.Context, cluster string) error {
+	for backoff.Sleep(ctx, profilePoll) == nil {
+		if keys, _ := s.masterKeys(ctx, cluster); keys != nil {
+			return errKeysArrived
+		}
+	}
+	return ctx.Err()
+}
