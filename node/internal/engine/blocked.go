@@ -352,7 +352,7 @@ func (s *Session) Awake(why Waking) (a *Answer, over bool) {
 	}
 	a.Reply, a.Over = a.out.B, a.out.Over
 	if a.Last {
-		s.over.Store(true)
+		s.ending.setOver()
 	}
 	return a, true
 }

@@ -201,7 +201,7 @@ func (s *Session) flags() string {
 	if s.readonly {
 		flags += "r"
 	}
-	if s.over.Load() {
+	if s.ending.isOver() {
 		flags += "c"
 	}
 	if s.noEvict.Load() {
@@ -362,7 +362,7 @@ func (s *Session) kill(f *clientFilter) int {
 		case !f.matches(other, s):
 			continue
 		case other == s:
-			s.over.Store(true)
+			s.ending.setOver()
 		case !other.end(errKilled):
 			continue // it is on its way out, and for others it is gone
 		}

@@ -154,7 +154,7 @@ func (s *Session) introduce(w *resp.Writer) {
 }
 
 func quit(x *command.Ctx) {
-	SessionOf(x).over.Store(true)
+	SessionOf(x).ending.setOver()
 	x.Out.OK()
 }
 

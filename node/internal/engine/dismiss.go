@@ -15,7 +15,7 @@ var errDismissed = errors.New("node: another region is the primary")
 // dismiss marks a client that needs the primary region. The lock is held.
 func (s *Session) dismiss() {
 	if s.e.Dismissing.Load() && !s.e.term.logs() {
-		s.dismissed.CompareAndSwap(0, time.Now().UnixMilli())
+		s.ending.dismiss()
 	}
 }
 
@@ -29,8 +29,8 @@ func (s *Session) noteRefusal(err error) {
 // Dismissed reports whether the connection ends after the replies so far. It waits up to dismissGrace for the end of a
 // transaction, and until all input is answered. The client's own goroutine may ask without the lock.
 func (s *Session) Dismissed(answered bool) bool {
-	at := s.dismissed.Load()
-	return at != 0 && (answered && s.tx == nil || time.Since(time.UnixMilli(at)) > dismissGrace)
+	since, dismissed := s.ending.sinceDismissal()
+	return dismissed && (answered && s.tx == nil || since > dismissGrace)
 }
 
 // DismissSubscribers closes the subscribers, except those that have sent READONLY or receive a reader's invalidations.

@@ -130,7 +130,7 @@ func exec(x *command.Ctx) {
 		return
 	case s.lacksScript(tx):
 		s.discard()
-		s.over.Store(true) // without a reply
+		s.ending.setOver() // without a reply
 		return
 	}
 	s.discard()

@@ -78,7 +78,7 @@ type sessionView struct {
 }
 
 func viewOf(s *Session) sessionView {
-	if s.hears() || s.redirectTarget || s.over.Load() || s.e.Frozen() == s || len(s.name)+len(s.libName)+len(s.libVer) > maxSessionNames {
+	if s.hears() || s.redirectTarget || s.ending.isOver() || s.e.Frozen() == s || len(s.name)+len(s.libName)+len(s.libVer) > maxSessionNames {
 		return sessionView{tied: true}
 	}
 	v := sessionView{

@@ -170,7 +170,7 @@ func (p *savepoint) restoreSession(s *Session, tx *transaction) {
 	for _, q := range tx.commands {
 		const subscription = command.PubSub | command.Listening
 		if q.cmd.Flags&subscription == subscription || q.cmd.FullName() == "client|tracking" {
-			s.over.Store(true)
+			s.ending.setOver()
 		}
 	}
 }

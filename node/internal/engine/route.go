@@ -109,7 +109,7 @@ func (r *scriptRun) route(cmd *command.Command, args [][]byte) error {
 // hold postpones the command that s is about to run, or closes the connection if it has been held for too long.
 func (s *Session) hold() Outcome {
 	if !s.e.Router.Hold(s.client, &s.heldUntil) {
-		s.over.Store(true)
+		s.ending.setOver()
 		return Answered
 	}
 	s.postponed = true

@@ -89,7 +89,7 @@ func (e *Engine) Run(s *Session, out *resp.Writer, args [][]byte) (Ran, error) {
 	e.speaking = speaking{s: s, out: out}
 	cmd, err := e.offered.Lookup(args)
 	if cmd == nil && crossProtocol(args[0]) {
-		s.over.Store(true)
+		s.ending.setOver()
 		return Ran{Outcome: Foreign}, nil
 	}
 	ran := Ran{Slow: !Fast(cmd, len(args))}

@@ -77,8 +77,7 @@ type Session struct {
 	lastCommand *command.Command // nil: none yet
 	lastActive  time.Duration    // as created
 	wrote       uint64           // the entry of its last write, for WAIT
-	over        atomic.Bool      // the conversation ends with the last reply
-	dismissed   atomic.Int64     // when, in Unix milliseconds; see Dismissed
+	ending      sessionEnd       // see Over and Dismissed
 	noEvict     atomic.Bool      // CLIENT NO-EVICT ON
 
 	// blocked is set while the client waits for a key; waited until its own goroutine, which
@@ -173,7 +172,7 @@ func (s *Session) Authenticated() bool { return s.authenticated }
 
 // Over tells whether the conversation ends with the last reply. The client's own goroutine may
 // ask without the lock.
-func (s *Session) Over() bool { return s.over.Load() }
+func (s *Session) Over() bool { return s.ending.isOver() }
 
 // Evictable tells whether the client may be cut when clients take too much memory. The lock is
 // not needed.
@@ -182,7 +181,7 @@ func (s *Session) Evictable() bool { return !s.noEvict.Load() }
 func (s *Session) gone() bool { return s.client != nil && s.client.Gone() }
 
 // leaves tells whether the client is gone, or goes once it has its last reply.
-func (s *Session) leaves() bool { return s.gone() || s.over.Load() }
+func (s *Session) leaves() bool { return s.gone() || s.ending.isOver() }
 
 // end cuts the client because of err; false: it was gone, or is nobody who can be cut.
 func (s *Session) end(err error) bool {

@@ -84,7 +84,7 @@ func (e *Engine) runWhileBusy(s *Session, out *resp.Writer, args [][]byte) Ran {
 	cmd, err := e.offered.Lookup(args)
 	switch {
 	case cmd == nil && crossProtocol(args[0]):
-		s.over.Store(true)
+		s.ending.setOver()
 		return Ran{Outcome: Foreign}
 	case err != nil:
 	case cmd.Flags&command.NoAuth == 0 && s.mustAuthenticate():

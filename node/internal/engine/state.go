@@ -104,7 +104,7 @@ func (s *Session) Leave(carrier string) (Departure, error) {
 // tiedToNode says why the session cannot continue anywhere else.
 func (s *Session) tiedToNode() error {
 	switch {
-	case s.over.Load():
+	case s.ending.isOver():
 		return errors.New("it is closing")
 	case s.monitors:
 		return errors.New("it monitors this node")

@@ -24,7 +24,7 @@ func TestSessionStateIsClassified(t *testing.T) {
 		"interrupted": carried, "subscribed": carried, "detached": carried, "pins": carried, "cursors": carried,
 		"followsRedirects": carried,
 
-		"over": closes, "monitors": closes, "tracking": closes, "redirectTarget": closes, "blocked": closes, "waited": closes,
+		"ending": closes, "monitors": closes, "tracking": closes, "redirectTarget": closes, "blocked": closes, "waited": closes,
 
 		// Set by the node that serves the connection.
 		"e": unobserved, "client": unobserved, "peer": unobserved, "affinity": unobserved,
@@ -36,7 +36,6 @@ func TestSessionStateIsClassified(t *testing.T) {
 		"waitMemory": unobserved, "listenMemory": unobserved, "watchMemory": unobserved,
 		// About one command, which has either finished or runs again.
 		"ticket": unobserved, "loud": unobserved, "postponed": unobserved, "slowed": unobserved, "aside": unobserved, "heldUntil": unobserved,
-		"dismissed": unobserved, // the next refusal sets it again
 	}
 	for _, f := range reflect.VisibleFields(reflect.TypeFor[Session]()) {
 		if !f.Anonymous && classes[f.Name] == "" {

@@ -30,7 +30,7 @@ func (e *Engine) usersChanged(removed users.Removed, asking *Session) {
 			case !removed[s.account]:
 			case s == asking:
 				s.account, s.authenticated = e.Users.Default(), false
-				s.over.Store(true)
+				s.ending.setOver()
 			default:
 				s.end(errUserRemoved)
 			}
@@ -40,7 +40,7 @@ func (e *Engine) usersChanged(removed users.Removed, asking *Session) {
 		switch {
 		case !s.Subscribed() || s.user().Unrestricted() || e.Broker.Subscribers.Permitted(s.subscriber(), s.user()):
 		case s == asking:
-			s.over.Store(true)
+			s.ending.setOver()
 		default:
 			s.end(broker.ErrChannelDenied)
 		}
