@@ -83,7 +83,7 @@ type sessionView struct {
 
 func viewOf(s *Session) sessionView {
 	if s.monitors || s.subscribed.Load() || !s.tracking.Portable() || s.redirectTarget ||
-		s.over.Load() || s.e.Frozen() == s || len(s.name)+len(s.libName)+len(s.libVer) > maxSessionNames {
+		s.ending.isOver() || s.e.Frozen() == s || len(s.name)+len(s.libName)+len(s.libVer) > maxSessionNames {
 		return sessionView{tied: true}
 	}
 	v := sessionView{
