@@ -42,7 +42,7 @@ func resolve(c Change, states ...valuesByKey) Change {
 // These bytes are stored at level 14.
 func TestStoredReferences(t *testing.T) {
 	c := referringChange(new(Set), new(Journal))
-	const sum = "SUMSUMSU"
+	const sum = "\xcc\x28\xba\x65\xe7\x44\xd0\x4c"
 	if string(c.Update[idSize:]) != "\x02\xd5\x02\x00*4\r\n:1" || string(c.References) != sum+"\x00\x00\x02\x03\x00\x01\x01kf\x04\x01\x03\x00\x00\x01\x00h" {
 		t.Errorf("%+q", c)
 	}

@@ -39,11 +39,11 @@ type output struct {
 	held     []heldReply
 	late     []heldReply // pushed while replies are owed: they come behind
 	heldSize int64
-	ready    int                // how many of held wait for the client alone
+	muted    bool               // pushes are dropped
+	ready    int32              // how many of held wait for the client alone
 	unread   int64              // their bytes, and those being written
 	released uint64             // replies that wait for this seq or less may leave
 	owed     bool               // replies were made that take has not been given
-	muted    bool               // pushes are dropped
 	writing  bool               // somebody is writing to nc without the lock
 	listed   bool               // the loop is going to send what may leave
 	started  bool               // the second goroutine runs
@@ -194,7 +194,7 @@ func (o *output) recycle(buffer []byte) {
 
 // findReady finds out which of the held replies wait for the client alone.
 func (o *output) findReady() {
-	for o.ready < len(o.held) && o.held[o.ready].seq <= o.released {
+	for int(o.ready) < len(o.held) && o.held[o.ready].seq <= o.released {
 		o.unread += int64(len(o.held[o.ready].b))
 		o.ready++
 	}
@@ -292,7 +292,7 @@ func (o *output) join(joined []byte, n int) []byte {
 // remove takes the first n held replies out, which are about to be written.
 func (o *output) remove(n int) {
 	o.held = slices.Delete(o.held, 0, n)
-	o.ready -= n
+	o.ready -= int32(n)
 	if len(o.held) == 0 && cap(o.held) > keepHeld {
 		o.held = nil
 	}
@@ -395,7 +395,7 @@ func (o *output) writeHeld() {
 // sendable is how many of the held replies may be sent now, in one write.
 func (o *output) sendable() int {
 	n, size := 0, 0
-	for n < o.ready && (n == 0 || size+len(o.held[n].b) <= maxBatchReply) {
+	for n < int(o.ready) && (n == 0 || size+len(o.held[n].b) <= maxBatchReply) {
 		size += len(o.held[n].b)
 		n++
 	}
@@ -517,7 +517,7 @@ func (o *output) finish(commitWithin time.Duration) {
 	timer := time.AfterFunc(commitWithin, func() {
 		o.mu.Lock()
 		defer o.mu.Unlock()
-		if o.ready < len(o.held) {
+		if int(o.ready) < len(o.held) {
 			o.fail(os.ErrDeadlineExceeded)
 		}
 	})

@@ -25,6 +25,7 @@ import (
 // relayed is a primary behind a real relay.
 type relayed struct {
 	*served
+	relay   *relay.Relay
 	port    string
 	id      atomic.Pointer[channel.Identity] // the relay's, and the only one that the primary knows
 	sidecar bool
@@ -62,7 +63,7 @@ func serveRelayed(t *testing.T, resumable, sidecar bool) *relayed {
 		Plain: true, NoLoops: single, Most: func() int { return 1000 }, Logger: slog.New(slog.DiscardHandler),
 	})
 	t.Cleanup(func() { noError(t, r.Close()) })
-	s.port = r.Addr()
+	s.relay, s.port = r, r.Addr()
 	return s
 }
 
@@ -118,6 +119,10 @@ func TestStreamsAreClientsOfTheirOwn(t *testing.T) {
 			c.Expect([2]string{"EXISTS n", ":1"})
 			c.Conn.Close()
 		}
+		if s.awaitClients(0); s.sharedLinks.Load() == 0 {
+			t.Error("no link is kept for the next client")
+		}
+		noError(t, s.relay.Close())
 		s.awaitTrue("the links to be closed", func() bool { return s.sharedLinks.Load() == 0 })
 	})
 }
