@@ -5,6 +5,8 @@ import (
 	"reflect"
 	"slices"
 	"testing"
+
+	"github.com/redoubtdb/redoubt/node/internal/pubsub/tracking"
 )
 
 // A field that a planned move carries must also survive a crash.
@@ -15,6 +17,7 @@ func TestTokenCarriesEveryField(t *testing.T) {
 	s.readonly, s.noTouch, s.followsRedirects, s.watchBroken, s.authenticated = true, true, true, true, true
 	s.noEvict.Store(true)
 	s.ensurePins()
+	s.tracking = new(tracking.State)
 	st := reflect.ValueOf(viewOf(s).state())
 	for _, f := range reflect.VisibleFields(st.Type()) {
 		if st.FieldByIndex(f.Index).IsZero() != slices.Contains([]string{"Credentials", "Proof", "Cursors", "Subscriptions"}, f.Name) {
