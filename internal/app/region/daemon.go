@@ -17,7 +17,8 @@ import (
 // The pauses of a daemon's loops.
 const (
 	etcdPoll     = time.Second
-	ownPoll      = 3 * time.Second
+	ownPoll      = 2 * time.Second
+	pairedPoll   = 3 * time.Second // replaces ownPoll once the region knows its pair
 	peerPoll     = time.Second
 	unpairedPoll = 5 * time.Second
 	applyPoll    = 2 * time.Second
@@ -65,7 +66,13 @@ func (r *Region) Run(ctx context.Context) error {
 	d.peerPause.Store(int64(peerPoll))
 	var loops sync.WaitGroup
 	loops.Go(func() {
-		newLoop(log, "cannot read this region's state").run(ctx, func() (time.Duration, error) { return ownPoll, d.look(ctx, r.refresh, &d.ownSeen) })
+		newLoop(log, "cannot read this region's state").run(ctx, func() (time.Duration, error) {
+			err := d.look(ctx, r.refresh, &d.ownSeen)
+			if seen := d.ownSeen.Load(); seen != nil && seen.record.HasStandby() {
+				return pairedPoll, err
+			}
+			return ownPoll, err
+		})
 	})
 	loops.Go(func() {
 		d.peerLooker.run(ctx, func() (time.Duration, error) {

@@ -204,6 +204,7 @@ func TestRotationWaitsForTheStandby(t *testing.T) {
 		a.leads("rotated")
 		b.failsWith(ErrRefused, "former master key", b.Switchover, Options{})
 
+		b.awaitKey("rotated") // so its bucket has the new data key
 		b.restartWith(next)
 		a.awaitFinding("")
 		b.awaitFinding("")
