@@ -52,7 +52,7 @@ func copyTo(ctx context.Context, store *s3segments.Store, key string, f io.Write
 // clusterObject matches the objects of a cluster other than snapshots. Anything else under its prefix is an
 // operator's, or belongs to a deployment whose --store is that prefix.
 var clusterObject = regexp.MustCompile(`^((aside/[^/]+/)?shards/\d{4}/.+|(gc|removed|aside/[^/]+)/[^/]+\.json|` +
-	`pair/(\d+\.json|levels/[^/]+/\d+)|mirror/((heartbeat|profile)\.json|(catalog|control/state)/[^/]+))$`)
+	`pair/((\d+|report)\.json|levels/[^/]+/\d+)|mirror/((heartbeat|profile)\.json|(catalog|control/state|_server/(revisions|generations))/[^/]+|staged/.+))$`)
 
 // Purge moves the snapshots to keep, deletes the cluster's objects, then its keys in
 // etcd. A term that somebody still has ends first. When it returns, a cluster of the same
