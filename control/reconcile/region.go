@@ -23,8 +23,6 @@ type Regions interface {
 	// Run mirrors a cluster, or follows the other region, until ctx ends. It calls changed once it has started, and
 	// whenever the cluster's Region or topology may have changed.
 	Run(ctx context.Context, c *spec.Cluster, changed func()) error
-	// FinishMirror copies the last writes and snapshots of a cluster that is being deleted.
-	FinishMirror(ctx context.Context, c *spec.Cluster) error
 	// Leave takes a standby out of its pair, without contacting the other region.
 	Leave(ctx context.Context, cluster string) error
 	// Forget drops the lag of mirrors that the cluster no longer names.
@@ -32,6 +30,12 @@ type Regions interface {
 }
 
 var errNoRegions = errors.New("this control plane does not support mirrors")
+
+// MirrorFinisher is a Regions that can make a last copy.
+type MirrorFinisher interface {
+	// FinishMirror copies the last writes and snapshots of a cluster that is being deleted.
+	FinishMirror(ctx context.Context, c *spec.Cluster) error
+}
 
 // Region is a cluster's part in a pair of regions. The zero value is that of a cluster without a pair.
 type Region struct {

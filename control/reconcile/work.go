@@ -26,10 +26,11 @@ func (d *Driver) startJob(c *Cluster, a StartJob) {
 		case InitializeShard:
 			return nil, d.createShards(ctx, c, a, progress)
 		case FinishMirror:
-			if d.cfg.Regions == nil {
+			finisher, ok := d.cfg.Regions.(MirrorFinisher)
+			if !ok {
 				return nil, errNoRegions
 			}
-			return nil, d.cfg.Regions.FinishMirror(ctx, &c.Spec)
+			return nil, finisher.FinishMirror(ctx, &c.Spec)
 		case PurgeStandby:
 			if err := d.unneeded(ctx, name); err != nil {
 				return nil, err

@@ -27,8 +27,16 @@ type RegionPair struct {
 	Cancelled   string `json:"cancelled,omitempty"` // why the last switchover was
 	PeerPhase   string `json:"peer_phase,omitempty"`
 	PeerProblem string `json:"peer_problem,omitempty"`
-	// Findings say why the standby may be unable to take over.
-	Findings []StandbyFinding `json:"findings,omitempty"`
+	// Findings say why the standby may be unable to take over. The pointer keeps the type comparable.
+	Findings *[]StandbyFinding `json:"findings,omitempty"`
+}
+
+// AllFindings returns the Findings, if there are any.
+func (p *RegionPair) AllFindings() []StandbyFinding {
+	if p.Findings == nil {
+		return nil
+	}
+	return *p.Findings
 }
 
 // StandbyFinding is one result of comparing a standby with its source.

@@ -21,7 +21,10 @@ import (
 // pollEvery is how soon the reconciler learns of a new role or topology.
 const pollEvery = 500 * time.Millisecond
 
-var _ reconcile.Regions = (*Service)(nil)
+var (
+	_ reconcile.Regions        = (*Service)(nil)
+	_ reconcile.MirrorFinisher = (*Service)(nil)
+)
 
 // CreateStandby implements reconcile.Regions.
 func (s *Service) CreateStandby(ctx context.Context, c *spec.Cluster, progress func(string)) error {
@@ -113,7 +116,7 @@ func (s *Service) poll(ctx context.Context, cluster string, changed func()) {
 	}
 }
 
-// FinishMirror implements reconcile.Regions.
+// FinishMirror implements reconcile.MirrorFinisher.
 func (s *Service) FinishMirror(ctx context.Context, c *spec.Cluster) error {
 	return s.with(ctx, c, func(r *region.Region) error { return r.FinishMirror(ctx) })
 }

@@ -47,7 +47,10 @@ func (s *Service) pair(ctx context.Context, c *spec.Cluster, call func(*region.R
 	p := &wire.RegionPair{
 		Region:  wire.Region{Role: roleName(st.Role), Generation: st.Generation, Phase: string(st.Phase)},
 		Settled: st.Settled, Decided: st.Phase == pairing.Released || st.Phase == pairing.Promoting || st.Phase == pairing.TakingOver,
-		Activity: st.Waiting, Cancelled: st.Cancelled, PeerPhase: string(st.PeerPhase), PeerProblem: st.PeerError, Findings: findingsOf(st.Findings),
+		Activity: st.Waiting, Cancelled: st.Cancelled, PeerPhase: string(st.PeerPhase), PeerProblem: st.PeerError,
+	}
+	if len(st.Findings) > 0 {
+		p.Findings = new(findingsOf(st.Findings))
 	}
 	if st.Phase == pairing.Following && slices.Contains([]pairing.Phase{pairing.Requested, pairing.Switching, pairing.Released, pairing.TakingOver}, st.PeerPhase) {
 		p.Settled = false // the next step is the other region's

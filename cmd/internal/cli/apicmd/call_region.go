@@ -58,7 +58,7 @@ func (c Call) changeRegion(r regionChange, generation uint64) error {
 		return err
 	}
 	if r.changesRole {
-		c.warn(was.Findings)
+		c.warn(was.AllFindings())
 	}
 	now, err := c.awaitRegion(func(p *wire.RegionPair) bool {
 		// A standby cannot tell a cancelled switchover from a running one without the other bucket.
@@ -134,7 +134,7 @@ func printRegion(w io.Writer, p *wire.RegionPair, asJSON bool) error {
 		{"role", p.Role}, {"generation", strconv.FormatUint(p.Generation, 10)}, {"phase", p.Phase}, {"activity", p.Activity}, {"cancelled", p.Cancelled},
 		{"lag", lag}, {"problem", p.Problem}, {"other region", cmp.Or(p.PeerProblem, p.PeerPhase)},
 	}
-	for _, f := range p.Findings {
+	for _, f := range p.AllFindings() {
 		rows = append(rows, [2]string{"fitness", f.Severity + ": " + f.Message})
 	}
 	return output.Details(w, rows)
