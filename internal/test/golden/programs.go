@@ -19,6 +19,9 @@ import (
 // that it needs, and a Go program.
 const programs = "programs"
 
+// scriptPatience ends a script that hangs. One runs dozens of commands, and several read every segment.
+const scriptPatience = 5 * patience
+
 // Tools is a version as its users have it installed.
 type Tools struct {
 	bin    string // folder with redoubt, and with the Go program, built with its packages
@@ -86,7 +89,7 @@ func (r *Release) run(l *Laptop, tools Tools, script string) ([]byte, error) {
 	if strings.Contains(text, "SPARE_ETCD") {
 		spareEtcd = stores.StartEtcd(l.t, 1, stores.EtcdOptions{}).Endpoints()[0]
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	ctx, cancel := context.WithTimeout(context.Background(), scriptPatience)
 	defer cancel()
 	out, code, err := testenv.Run(ctx, testenv.Command{
 		Name: script, Path: "/bin/bash", Args: []string{"-c", "set -euo pipefail; . ./" + script + " >printed"}, Dir: dir, Forbid: testenv.RedoubtForbid,

@@ -43,7 +43,8 @@ func TestProgramsRun(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		l := r.Start(t, program)
+		// The programs were recorded without a failover, and before the data was old enough for a new snapshot.
+		l := r.Start(t, program, "--lease-ttl", "30s", "--snapshot-age", "0")
 		serves(t, l.Cluster(Cluster, User, Password))
 		hasResources(t, r, l)
 		now, failed := r.Surface(l, tools)
