@@ -40,7 +40,7 @@ func (s *supervisor) refresh(ctx context.Context) (*roster.View, error) {
 	v, err := readView(ctx, s.etcd)
 	if _, listed := v.ByID(s.self.ID); err != nil || !listed || v.Precedes(known) || s.replaced(v.Generation) {
 		s.log.Debug("cannot read the roster", "err", err)
-		return nil, s.search(ctx, known)
+		return nil, s.search(ctx, known, err)
 	}
 	if !v.Locates(s.self) {
 		if v, err = s.recordAddress(ctx, v); err != nil {

@@ -103,8 +103,8 @@ func (s *supervisor) adopt(survey roster.Survey, hints founding.Hints) error {
 	return s.update(func(next *home.State) { next.View = v })
 }
 
-// search finds out why etcd does not answer this machine, and returns that.
-func (s *supervisor) search(ctx context.Context, known roster.View) error {
+// search finds out why etcd does not answer this machine, and returns that. unread is etcd's error, if any.
+func (s *supervisor) search(ctx context.Context, known roster.View, unread error) error {
 	hints, _ := s.hints.get() // it does without
 	survey, absence := s.locate(ctx, known, hints)
 	if absence.ProvesRemoval(s.self.ID, known) {
@@ -126,6 +126,8 @@ func (s *supervisor) search(ctx context.Context, known roster.View) error {
 	switch lost, _ := survey.QuorumIsGone(); {
 	case established > known.Generation && !recovered, absence.Generation > known.Generation && !hints.Heartbeats[absence.Generation].View.Recovering:
 		return fmt.Errorf("the installation was recovered without this machine: "+rejoinAdvice, s.dir)
+	case found > 0 && unread != nil:
+		return cmp.Or(s.refuseMissedCAs(), fmt.Errorf("%w, which another server reaches: %w", errNoQuorum, unread))
 	case found > 0:
 	case established > known.Generation:
 		return errors.New("a recovery has replaced its etcd: waiting for the servers of the new one")
