@@ -203,7 +203,7 @@ func TestUnfinishedChangeWaitsForTheBucket(t *testing.T) {
 	a.Terminate(patience)
 	state := a.State()
 	state.Nodes.Sum = "other settings"
-	must(t, a.Dir.Save(state))
+	must(t, errors.Join(a.Dir.Save(state), a.Dir.MarkOriginal()))
 	s3.Kill()
 	a.Start().AwaitReady()
 
