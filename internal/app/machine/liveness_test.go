@@ -10,8 +10,12 @@ import (
 	"github.com/redoubtdb/redoubt/internal/app/machine/founding"
 	"github.com/redoubtdb/redoubt/internal/app/machine/home"
 	"github.com/redoubtdb/redoubt/internal/app/machine/roster"
+	"github.com/redoubtdb/redoubt/internal/test/bubble"
+	"github.com/redoubtdb/redoubt/internal/test/sim/fabric"
+	"github.com/redoubtdb/redoubt/internal/test/sim/mems3"
 	"github.com/redoubtdb/redoubt/internal/test/stores"
 	"github.com/redoubtdb/redoubt/s3segments"
+	"github.com/redoubtdb/redoubt/snapshot"
 )
 
 func voters(generation int, names string) roster.View {
@@ -87,4 +91,26 @@ func TestStaleCopyIsRefusedWithoutThePresentEndpoint(t *testing.T) {
 	}
 	must(t, other.Beat(ctx, v, nil))
 	must(t, s.checkSameBucket(ctx, other, shared))
+}
+
+func TestMirrorsReportRefusesARebuild(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		network := fabric.New(1)
+		defer network.Close()
+		bucket, err := founding.Open(t.Context(), new(mems3.Server).Config(network.Host("client"), ""))
+		must(t, err)
+		defer bucket.Close()
+		report := func() error {
+			body := `{"reported":"` + time.Now().Format(time.RFC3339) + `"}`
+			return bucket.Folder("shop").Put(t.Context(), snapshot.MirrorHeartbeatKey, []byte(body), s3segments.PutOptions{})
+		}
+		must(t, report())
+		must(t, checkMirrorsSilent(t.Context(), bucket, []string{"shop"}))
+		reported := make(chan error, 1)
+		time.AfterFunc(watchTime/2, func() { reported <- report() })
+		if err := checkMirrorsSilent(t.Context(), bucket, []string{"shop"}); !roster.IsRefusal(err) {
+			t.Errorf("got %v", err)
+		}
+		must(t, <-reported)
+	})
 }

@@ -7,6 +7,8 @@ import (
 	"github.com/redoubtdb/redoubt/internal/app/machine/roster"
 	"github.com/redoubtdb/redoubt/internal/crypto/masterkey"
 	"github.com/redoubtdb/redoubt/internal/storage/region/mirror"
+	"github.com/redoubtdb/redoubt/internal/storage/region/pairing"
+	"github.com/redoubtdb/redoubt/internal/storage/region/pairing/pairstore"
 	"github.com/redoubtdb/redoubt/internal/test/stores"
 	"github.com/redoubtdb/redoubt/s3segments"
 )
@@ -34,9 +36,11 @@ func TestOriginOfARebuild(t *testing.T) {
 		}
 	}
 	found(mirrored("standby", 1), "south", 9)
+	following := &pairing.Record{Format: 1, Number: 1, Generation: 1, Region: "west", Peer: "south", Phase: pairing.Following}
+	must(t, pairstore.Open(own.Folder("standby")).Append(ctx, following))
 	want(0, 0)
 	for cluster, revision := range map[string]int{"a": 2, "b": 4, "c": 3} {
-		found(mirrored(cluster, 0), "east", revision)
+		found(mirrored(cluster, uint64(revision%2)), "east", revision)
 	}
 	want(4, 3)
 	found(mirrored("d", 0), "north", 5)

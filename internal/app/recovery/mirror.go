@@ -4,13 +4,17 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 
 	"github.com/redoubtdb/redoubt/internal/storage/clusterlog"
 	"github.com/redoubtdb/redoubt/internal/storage/region/mirror"
 )
 
+// StagedNote qualifies a dry run on a mirror that needs mirror.Complete.
+const StagedNote = "the mirror's last copy is not in place yet; a recovery completes it first, and may find more than a dry run"
+
 // RecoverMirror is Cluster.Recover for a bucket that may be a mirror. If it is one, the copier is fenced first, and the
-// users and parameters are restored. Either way, it changes nothing until a rehearsal has succeeded. Error: also ErrAlive.
+// users and parameters are restored. Either way, it takes nothing over until a rehearsal has succeeded. Error: also ErrAlive.
 func RecoverMirror(ctx context.Context, c Cluster, selected clusterlog.Selection, o Options) (*Result, error) {
 	cat, err := mirror.Recoverable(ctx, c.Cluster)
 	if err != nil {
@@ -21,10 +25,21 @@ func RecoverMirror(ctx context.Context, c Cluster, selected clusterlog.Selection
 			return nil, err
 		}
 	}
+	if cat != nil && cat.Staged != nil && o.DryRun {
+		r, err := c.Recover(ctx, selected, o)
+		if err != nil {
+			return nil, fmt.Errorf("%w (%s)", err, StagedNote)
+		}
+		r.Notes = append(r.Notes, StagedNote)
+		return r, nil
+	}
 	if cat == nil || o.DryRun {
 		return c.Recover(ctx, selected, o)
 	}
 	if err := c.Repo.CheckKeys(ctx, cat.Topology.Members()[0]); err != nil {
+		return nil, err
+	}
+	if err := mirror.Complete(ctx, c.Store); err != nil {
 		return nil, err
 	}
 	if _, err := c.Rehearse(ctx, selected, o); err != nil && !errors.Is(err, ErrKnown) {

@@ -48,8 +48,8 @@ type reading struct{ record *pairing.Record }
 
 // duty identifies the background work of a phase. It is restarted when the value changes.
 type duty struct {
-	copies, applies, sweeps bool
-	version                 uint64
+	copies, applies, sweeps, warns bool
+	version                        uint64
 }
 
 // Run mirrors the cluster, or keeps a standby's settings current, and executes the pair's steps. It logs and retries
@@ -189,6 +189,8 @@ func (d *daemon) assign(ctx context.Context, o *observation) {
 	case pairing.Copies(o.Own, o.Peer),
 		o.Own == nil && o.Peer.Role() == pairing.RoleStandby: // another cluster's standby refuses the copier, which reports that
 		want = duty{copies: true, version: generation(o.Own)}
+	case pairing.MirrorTaken(o.Own, o.Peer) && !lacksShard(o.View): // without shards, it may be about to become a standby
+		want = duty{warns: true, version: generation(o.Own)}
 	case o.Own.In(pairing.Following, pairing.Ready, pairing.Left):
 		want = duty{applies: true, version: o.Own.Number}
 	case o.Own.In(pairing.Promoted) && !o.Own.Contested:
@@ -212,6 +214,9 @@ func (d *daemon) assign(ctx context.Context, o *observation) {
 		copier := d.newCopier(want.version)
 		d.copier = copier
 		repeat("the mirror has stopped", unpairedPoll, func() error { return copier.Run(ctx) })
+	case want.warns:
+		copier := d.newCopier(want.version)
+		repeat("cannot report that the mirror has ended", unpairedPoll, func() error { return copier.ReportTaken(ctx) })
 	case want.applies:
 		applier := o.applier(d.cfg.Cluster)
 		repeat("cannot apply the primary region's settings", applyPoll, func() error { _, err := d.follow(ctx, applier); return err })

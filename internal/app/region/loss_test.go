@@ -3,9 +3,13 @@ package region
 import (
 	"context"
 	"errors"
+	"fmt"
+	"strings"
 	"testing"
 	"time"
 
+	"github.com/redoubtdb/redoubt/internal/app/recovery"
+	"github.com/redoubtdb/redoubt/internal/storage/clusterlog"
 	"github.com/redoubtdb/redoubt/internal/storage/region/mirror"
 	"github.com/redoubtdb/redoubt/internal/storage/region/pairing"
 	"github.com/redoubtdb/redoubt/internal/test/bubble"
@@ -91,7 +95,56 @@ func TestMirrorIsPromotedWithoutItsSource(t *testing.T) {
 		if err := copier.Once(a.ctx); !errors.Is(err, mirror.ErrFenced) {
 			t.Errorf("a source that returns: %v", err)
 		}
+		a.startDaemon()
+		a.learnsOfTakeover()
+		b.connect(a)
+		if err := b.newCopier(2).Once(b.ctx); !errors.Is(err, mirror.ErrOtherHistory) {
+			t.Errorf("a mirror back into the source's folder: %v", err)
+		}
 	})
+}
+
+func TestMirrorOfAPromotedClusterIsRecoveredAndPairedAgain(t *testing.T) {
+	inPair(t, func(t *testing.T, a, b *site) {
+		a.stop()
+		b.do(b.Promote)
+		b.do(b.Detach)
+		b.stopDaemon()
+		c, d := newSite(t, "c"), newSite(t, "d")
+		b.connect(c)
+		c.connect(d)
+		d.connect(c)
+		b.set("promoted")
+		time.Sleep(3 * time.Second) // of virtual time
+		b.must(b.newCopier(2).Once(b.ctx))
+		_, err := recovery.RecoverMirror(c.ctx, recovery.Cluster{Cluster: c.cfg.Cluster, Repo: c.cfg.Cluster.Snapshots}, clusterlog.Selection{}, recovery.Options{})
+		c.must(err)
+		c.startNode(0)
+		c.set("recovered")
+		b.startDaemon()
+		b.learnsOfTakeover()
+		b.stop()
+
+		c.startDaemon()
+		d.do(d.CreateStandby)
+		d.start()
+		d.awaitKey("promoted")
+		c.do(c.Switchover)
+		d.leads("switched")
+	})
+}
+
+func (s *site) learnsOfTakeover() {
+	s.t.Helper()
+	s.eventually("the mirror's report", func() error {
+		if all, err := mirror.Statuses(s.ctx, s.admin.Etcd, clusterName); len(all) != 1 || !strings.Contains(all[0].Error, mirror.ErrTaken.Error()) {
+			return fmt.Errorf("got %+v, %v", all, err)
+		}
+		return nil
+	})
+	if err := s.FinishMirror(s.ctx); !errors.Is(err, mirror.ErrTaken) {
+		s.t.Errorf("the last copy: %v", err)
+	}
 }
 
 func (s *site) startFromMirror() {

@@ -2,16 +2,19 @@ package servers
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 	"os"
 	"strconv"
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/app/machine/home"
 	"github.com/redoubtdb/redoubt/internal/app/machine/member"
+	"github.com/redoubtdb/redoubt/internal/storage/region/mirror"
 	"github.com/redoubtdb/redoubt/internal/test/cluster"
 	"github.com/redoubtdb/redoubt/internal/test/kmsstub"
 	"github.com/redoubtdb/redoubt/internal/test/stores"
@@ -147,4 +150,39 @@ func TestDeposedServerStopsWithoutItsControlPlane(t *testing.T) {
 	})
 	r.app.options.TLSConfig.RootCAs.AppendCertsFromPEM([]byte(west.shop().CACertificate))
 	r.restartWest()
+}
+
+func TestRebuildFromTheMirrorOfAPromotedCluster(t *testing.T) {
+	testenv.Exhaustive(t)
+	step, r := steps(t), startKMSRegions(t)
+	west, north, northS3 := r.west, newMachine(t, "north", testenv.Redoubt(t)), stores.StartVersityGW(t)
+	west.Start(west.InitArgs(r.westS3, append(cluster.MirrorArgs(t, northS3), "--encryption-key", r.westKey)...)...).AwaitReady()
+	prefix := r.awaitMirror(t)
+	r.loseEast(t)
+
+	step("the west takes over, and mirrors to the north")
+	west.says(0, "standby create --cluster shop --mirror-store none"+smallCluster, "was created")
+	west.says(0, "promote --cluster shop --allow-data-loss --yes", "primary")
+	r.app.options.TLSConfig.RootCAs.AppendCertsFromPEM([]byte(west.shop().CACertificate))
+	r.app.write(west)
+	written := time.Now()
+	west.says(0, "cluster update shop --mirror-store other")
+	testenv.Eventually(t, patience, "the mirror has the writes and the installation", func(context.Context) error {
+		var beat mirror.Heartbeat
+		b, err := os.ReadFile(northS3.ObjectPath(prefix + "/shop/mirror/heartbeat.json"))
+		if err != nil || json.Unmarshal(b, &beat) != nil || !beat.AsOf.After(written) {
+			return fmt.Errorf("its report is %s (%v)", b, err)
+		}
+		_, err = os.Stat(northS3.ObjectPath(prefix + "/shop/mirror/_server/generations/0000000001.json"))
+		return err
+	})
+
+	step("the west is lost too")
+	west.PowerOff()
+	r.westS3.Kill()
+	north.Export(r.kms.Env()...)
+	north.Start(north.InitArgs(northS3, "--rebuild", "--encryption-key", r.westKey)...).AwaitReady()
+	north.says(0, "recover --all --yes --allow-data-loss", "recovered from a mirror")
+	r.app.write(north)
+	north.AwaitOutput("cluster ls", "shop available")
 }

@@ -38,7 +38,7 @@ type Config struct {
 type Backup struct {
 	etcd    *clientv3.Client
 	store   *s3segments.Store
-	mirrors []*s3segments.Store // see UseMirrors
+	mirrors map[string]*s3segments.Store // see UseMirrors
 	master  *masterkey.Keys
 	log     *slog.Logger
 	key     atomic.Pointer[dataKey] // nil until the first upload

@@ -89,7 +89,7 @@ func (b *Backup) survey(ctx context.Context) (s survey, err error) {
 	if s.saved, err = s.newest.open(ctx, b.master); err != nil {
 		return s, unreadable(s.newest.store, s.newest.Generation, err)
 	}
-	return s, s.saved.relocate(b.master, s.newest.store != b.store)
+	return s, s.saved.relocate(b.master, s.newest.store != b.store, b.mirrors)
 }
 
 func (s survey) condition() Condition { return compare(s.marker, s.newest) }

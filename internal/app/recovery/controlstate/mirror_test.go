@@ -8,13 +8,13 @@ import (
 
 func TestMirroredStateNeverDisplacesTheBucketsOwn(t *testing.T) {
 	w := newWorld(t)
-	var mirrors []*s3segments.Store
+	mirrors := map[string]*s3segments.Store{}
 	for _, cluster := range []string{"shop", "blog"} {
 		far := w.empty()
 		far.store = far.store.Folder(cluster)
 		far.addCluster(cluster, longAgo)
 		far.mustSave()
-		mirrors = append(mirrors, far.store)
+		mirrors[cluster] = far.store
 	}
 	s := w.empty()
 	s.UseMirrors(mirrors)
@@ -27,7 +27,8 @@ func TestMirroredStateNeverDisplacesTheBucketsOwn(t *testing.T) {
 			t.Fatalf("want cluster %s, got %+v: %v", cluster, r, err)
 		}
 	}
-	s.UseMirrors(mirrors[:1])
+	delete(mirrors, "blog")
+	s.UseMirrors(mirrors)
 	want("shop", true)
 	own := w.empty()
 	own.addCluster("local", longAgo)

@@ -4,12 +4,14 @@ import (
 	"github.com/redoubtdb/redoubt/control/spec"
 	"github.com/redoubtdb/redoubt/control/store"
 	"github.com/redoubtdb/redoubt/internal/crypto/masterkey"
+	"github.com/redoubtdb/redoubt/s3segments"
 )
 
 // relocate removes a saved state's dependence on the region that has saved it. Specs, assignments and wrapped private
 // keys then name the given replicas of multi-Region keys. In a state from a mirror, plain mirrors end: their store is
-// now the installation's own, or holds a history that the recovery does not continue.
-func (s *state) relocate(master *masterkey.Keys, fromMirror bool) error {
+// now the installation's own, or holds a history that the recovery does not continue. A cluster that has been paired,
+// and is not among the mirrors, keeps its store, where it may have a standby.
+func (s *state) relocate(master *masterkey.Keys, fromMirror bool, mirrors map[string]*s3segments.Store) error {
 	for name, value := range s.Keys.under(controlPrefix) {
 		s.Keys[controlPrefix+name] = master.Localize(value)
 	}
@@ -18,13 +20,16 @@ func (s *state) relocate(master *masterkey.Keys, fromMirror bool) error {
 	}
 	clusters, err := clustersIn(s.Keys)
 	for _, c := range clusters {
-		if r := c.status.Region; c.Spec.Mirrored() && !c.Spec.Standby && (r == nil || r.Generation == 0) {
-			if c.Spec.MirrorStore = spec.NoMirror; c.Deleting != nil {
-				c.status.DataOrigin = spec.DataFound // a deletion keeps the mirrored objects
-				c.Status = []byte(encode(c.status))
-			}
-			s.Keys[clustersPrefix+c.Spec.Name] = store.PutCluster(c.Resource).ValueBytes()
+		r := c.status.Region
+		neverPaired := !c.Spec.Standby && (r == nil || r.Generation == 0)
+		if c.Spec.Mirrored() && (neverPaired || mirrors[c.Spec.Name] != nil) {
+			c.Spec.MirrorStore = spec.NoMirror
 		}
+		if c.Deleting != nil {
+			c.status.DataOrigin = spec.DataFound // the deletion was not meant for the objects in this bucket
+			c.Status = []byte(encode(c.status))
+		}
+		s.Keys[clustersPrefix+c.Spec.Name] = store.PutCluster(c.Resource).ValueBytes()
 	}
 	return err
 }

@@ -8,6 +8,8 @@ import (
 	"github.com/redoubtdb/redoubt/internal/app/recovery"
 	"github.com/redoubtdb/redoubt/internal/storage/clusterlog"
 	"github.com/redoubtdb/redoubt/internal/storage/region/mirror"
+	"github.com/redoubtdb/redoubt/internal/storage/region/pairing"
+	"github.com/redoubtdb/redoubt/internal/storage/region/pairing/pairstore"
 	"github.com/redoubtdb/redoubt/s3segments"
 	"github.com/redoubtdb/redoubt/snapshot"
 )
@@ -26,10 +28,16 @@ func (in Installation) findMirrors(ctx context.Context, p *Plan) error {
 	return err
 }
 
+// formerStandby reports whether a folder is known to be that of a standby that has left its pair.
+func (in Installation) formerStandby(ctx context.Context, name string) bool {
+	record, _ := pairstore.Latest(ctx, in.Bucket.Folder(name)) // it only selects a note
+	return record.In(pairing.Left)
+}
+
 func (in Installation) useMirrors(p *Plan) {
-	var folders []*s3segments.Store
+	folders := map[string]*s3segments.Store{}
 	for _, name := range p.mirrors {
-		folders = append(folders, in.Bucket.Folder(name).Folder(mirror.MirroredControl))
+		folders[name] = in.Bucket.Folder(name).Folder(mirror.MirroredControl)
 	}
 	if len(folders) > 0 {
 		in.Control.UseMirrors(folders)
@@ -39,7 +47,12 @@ func (in Installation) useMirrors(p *Plan) {
 func (p *Plan) examineMirror(ctx context.Context, c *Cluster, opened recovery.Cluster) error {
 	cat, err := mirror.Recoverable(ctx, opened.Cluster)
 	c.mirror, c.unmirrored = cat != nil, cat == nil && p.fromMirror && c.record.Served && !c.record.Deleting
-	if c.mirror {
+	if c.mirror && cat.Staged != nil {
+		p.Notes = append(p.Notes, fmt.Sprintf("cluster %s: %s", c.Name, recovery.StagedNote))
+	}
+	if c.mirror && c.record.Deleting && p.fromMirror {
+		p.Notes = append(p.Notes, fmt.Sprintf("cluster %s was being deleted. The deletion finishes, but a new cluster with its name continues with the mirrored data", c.Name))
+	} else if c.mirror {
 		p.Notes = append(p.Notes, fmt.Sprintf("cluster %s is recovered from a mirror, which then stops for good", c.Name))
 	} else if c.unmirrored {
 		p.Notes = append(p.Notes, fmt.Sprintf("cluster %s has no mirror in this bucket, so its data is not recovered", c.Name))
@@ -58,6 +71,9 @@ func (in Installation) checkMirrors(ctx context.Context, p *Plan) error {
 		}
 		in.Step("cluster %s: loading its mirror", c.Name)
 		opened, err := in.Open(ctx, c.Name, c.record.EncryptionKeys)
+		if err == nil {
+			err = mirror.Complete(ctx, opened.Store)
+		}
 		if err == nil {
 			_, err = opened.Recover(ctx, clusterlog.Selection{}, recovery.Options{DryRun: true, LostEtcds: in.LostEtcds, Progress: in.Progress})
 		}

@@ -168,6 +168,9 @@ func (in Installation) addSiblings(ctx context.Context, p *Plan) error {
 		case o == nil || name == in.Named:
 		case p.Control == nil && slices.ContainsFunc(o.Etcd, func(url string) bool { return slices.Contains(ours, url) }):
 			p.Clusters = append(p.Clusters, Cluster{Name: name})
+		case p.Control != nil && in.formerStandby(ctx, name):
+			p.Notes = append(p.Notes, fmt.Sprintf("the mirror of cluster %s is left alone, because a standby has used it. "+
+				"To start a cluster from it, run `redoubt standby create --cluster %[1]s --mirror-store none`, and promote it", name))
 		default:
 			p.Notes = append(p.Notes, fmt.Sprintf("cluster %s is left alone; it belongs to %v. To include it, add --cluster %[1]s", name, o))
 		}

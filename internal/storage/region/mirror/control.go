@@ -21,6 +21,7 @@ type controlCopier struct {
 	copied    atomic.Uint64
 	records   sync.Map // by prefix, the last key that copyServer has copied
 	forbidden sync.Once
+	toStandby atomic.Bool
 }
 
 func (c *controlCopier) copy(ctx context.Context) error {

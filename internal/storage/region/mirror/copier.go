@@ -36,7 +36,7 @@ type Config struct {
 	// Source needs no master key. With one, the users and parameters are encrypted in the destination.
 	Source *clusterlog.Cluster
 	To     *s3segments.Store
-	// Term is 0 for a plain mirror. In a pair of regions it is positive, and rises whenever the primary changes.
+	// Term is 0 for a cluster that was never a standby and never had one. Otherwise it rises whenever the primary changes.
 	Term uint64
 	// Control and Server are the source's ControlFolder and ServerFolder. Either may be nil.
 	Control, Server *s3segments.Store
@@ -96,6 +96,12 @@ func (c *Copier) Flush(ctx context.Context) error {
 // Once is Flush, and then copies the snapshots and the control plane's state, and cleans up.
 func (c *Copier) Once(ctx context.Context) error {
 	return inTurn(ctx, c.Flush, c.control.copy, c.snapshots.copy, c.dest.cleanUp)
+}
+
+// ReportTaken records in the source's etcd that the destination has become a cluster. It does not touch the destination.
+func (c *Copier) ReportTaken(ctx context.Context) error {
+	c.reporter.note("log", ErrTaken)
+	return c.reporter.publish(ctx)
 }
 
 func inTurn(ctx context.Context, steps ...func(context.Context) error) error {

@@ -19,6 +19,8 @@ import (
 var (
 	// ErrFenced reports that a recovery or a change of roles has closed the destination.
 	ErrFenced = errors.New("the destination was recovered or has changed its role, and accepts nothing more from this mirror")
+	// ErrTaken reports a destination that has become a primary without deposing its source.
+	ErrTaken = errors.New("the destination was promoted or recovered, so both regions may accept writes; keep clients away from one of them")
 	// ErrOtherHistory reports a destination whose data is not a copy of this cluster.
 	ErrOtherHistory = errors.New("the destination holds another cluster's history; mirror to an empty prefix")
 
@@ -122,8 +124,10 @@ func (d *destination) admit(ctx context.Context, c Catalog) (string, error) {
 		return "", err
 	case owner == source:
 		return "", fmt.Errorf("%w: %s is the cluster's own folder, or a copy of it that another tool has made", ErrOtherHistory, d.To.URL(""))
-	case owner != "" && d.Term == 0:
-		return "", fmt.Errorf("%w: %s belongs to another etcd", ErrOtherHistory, d.To.URL(""))
+	case owner != "":
+		if err := d.checkStandby(ctx); err != nil {
+			return "", err
+		}
 	}
 	d.warnOfOutsiders(ctx)
 	if err := checkMasterKeys(ctx, d.Source); err != nil || d.Term > 0 {
@@ -134,6 +138,16 @@ func (d *destination) admit(ctx context.Context, c Catalog) (string, error) {
 		err = d.compareLog(ctx, shards[i])
 	}
 	return source, err
+}
+
+// checkStandby refuses a destination that has an owner, unless both sides have been in a pair.
+func (d *destination) checkStandby(ctx context.Context) error {
+	if d.Term > 0 {
+		if record, err := pairstore.Latest(ctx, d.To); err != nil || record != nil && !record.IsRecovery() {
+			return err
+		}
+	}
+	return fmt.Errorf("%w: %s belongs to another etcd", ErrOtherHistory, d.To.URL(""))
 }
 
 // warnOfOutsiders names the shards in the source bucket that are databases of their own.

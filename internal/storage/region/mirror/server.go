@@ -5,6 +5,7 @@ import (
 	"errors"
 	"net/http"
 
+	"github.com/redoubtdb/redoubt/internal/storage/region/pairing/pairstore"
 	"github.com/redoubtdb/redoubt/s3segments"
 )
 
@@ -17,8 +18,14 @@ func Installation(folder *s3segments.Store) *s3segments.Store { return folder.Fo
 // copyServer copies the installation's newest revision and generation, which have its encrypted CAs. The generation is
 // what allows a rebuild, so it follows the revision and the control plane's state. A standby has an installation of its own.
 func (c *controlCopier) copyServer(ctx context.Context) error {
-	if c.Server == nil || c.Term > 0 || c.copied.Load() == 0 {
+	if c.Server == nil || c.toStandby.Load() || c.copied.Load() == 0 {
 		return nil
+	}
+	if c.Term > 0 {
+		if record, err := pairstore.Latest(ctx, c.To); err != nil || record != nil {
+			c.toStandby.Store(record != nil)
+			return err
+		}
 	}
 	for _, prefix := range []string{"revisions/", "generations/"} {
 		keys, err := listKeys(ctx, c.Server, prefix)

@@ -49,7 +49,7 @@ func TestGapOfSeveralShardsIsBridgedWholeOrNotAtAll(t *testing.T) {
 	testenv.Extended(t)
 	for next, do := range map[string]func(context.Context, *Copier, *site) error{
 		"promotion": func(ctx context.Context, _ *Copier, b *site) error { return Fence(ctx, b.Store, 0) },
-		"recovery":  func(ctx context.Context, _ *Copier, b *site) error { _, err := Recoverable(ctx, b.Cluster); return err },
+		"recovery":  func(ctx context.Context, _ *Copier, b *site) error { return Complete(ctx, b.Store) },
 		"retry":     func(ctx context.Context, c *Copier, _ *site) error { return c.Flush(ctx) },
 	} {
 		t.Run(next, func(t *testing.T) {
