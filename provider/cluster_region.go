@@ -79,6 +79,6 @@ func (m *regionFacts) plannedGeneration(now *wire.Resource[spec.Cluster]) *uint6
 func warnOfInheritance(now *wire.Resource[spec.Cluster], diags *diag.Diagnostics) {
 	if r := reportedStatus(now).Region; r != nil && r.Role == spec.RolePrimary && len(r.Inherited) > 0 {
 		diags.AddWarning("Cluster "+now.Spec.Name+" has settings from the other region",
-			"These differ from this region's resources, and stay until you change them here: "+strings.Join(r.Inherited, ", ")+".")
+			"These differ from this region's resources, and stay until you change them here: "+strings.Join(r.DescribeInherited(), ", ")+".")
 	}
 }

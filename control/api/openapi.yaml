@@ -446,7 +446,7 @@ paths:
       summary: Exchange the roles of the two regions
       description: |
         Either region accepts it, and no write is lost. Poll `region` until it is `settled`: the switchover has succeeded if
-        `generation` has grown. It is cancelled unless it is decided within a minute.
+        `generation` has grown. It is cancelled unless it is decided within `timeout`.
       requestBody: {required: true, content: {application/json: {schema: {$ref: "#/components/schemas/ChangeRegion"}}}}
       responses:
         "202": {description: The pair, content: {application/json: {schema: {$ref: "#/components/schemas/RegionPair"}}}}
@@ -980,6 +980,7 @@ components:
         generation: {type: integer}
         peer_ca_certificate: {type: string, description: "The other region's `ca_certificate`, once it is known"}
         inherited: {type: array, items: {type: string}, description: "What the cluster has from the other region although the resources here differ: `users/NAME`, `parameters/NAME` and `num_shards`. A primary keeps each until you change it here, or set another `acl_name` or `parameter_group_name`"}
+        removed_users: {type: array, items: {type: string}, description: "The users in `inherited` that the other region has removed"}
     Region:
       type: object
       properties:
@@ -1008,6 +1009,7 @@ components:
       required: [generation]
       properties:
         generation: {type: integer, minimum: 1, description: "The current generation. Any other gets 409, so a repeated request cannot switch back"}
+        timeout: {type: string, description: "How long a switchover may stay undecided; `1m` by default"}
     Promote:
       type: object
       required: [generation, allow_data_loss]

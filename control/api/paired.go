@@ -16,11 +16,11 @@ import (
 	"github.com/redoubtdb/redoubt/internal/storage/region/pairing/pairstore"
 )
 
-// paired is a cluster that is or was in a pair of regions, so its users and parameters can differ from its resources.
+// paired is a cluster that is or was in a pair of regions, or a copy of one, so its users and parameters can differ from its resources.
 // The checks in this file refuse a change of those resources that would be confirmed and have no effect.
 type paired struct {
 	spec.Cluster
-	record        *pairing.Record
+	record        *pairing.Record // nil for a copy
 	local, actual reconcile.Settings
 	inherited     reconcile.Settings // what it keeps whatever local says
 }
@@ -54,7 +54,8 @@ func (p *paired) inheritsUser(name string) string {
 func (a *API) pairedClusters(r *request) (found []*paired, _ error) {
 	all, err := a.store.Clusters.All(r.Context())
 	for _, c := range all {
-		if scope := r.token.Clusters; c.Spec.MirrorStore == "" || c.Deleting != nil || scope.Limited() && !scope.Has(c.Spec.Name) {
+		restored := c.Spec.RestoreFrom != "" || c.Spec.SnapshotName != ""
+		if scope := r.token.Clusters; c.Spec.MirrorStore == "" && !restored || c.Deleting != nil || scope.Limited() && !scope.Has(c.Spec.Name) {
 			continue
 		}
 		if p, err := a.readPaired(r.Context(), c.Spec); err != nil {
@@ -66,19 +67,23 @@ func (a *API) pairedClusters(r *request) (found []*paired, _ error) {
 	return found, err
 }
 
-// readPaired returns nil for a cluster that was never paired.
+// readPaired returns nil for a cluster that was never paired, and has inherited nothing.
 func (a *API) readPaired(ctx context.Context, c spec.Cluster) (*paired, error) {
 	record, _, err := pairstore.Published(ctx, a.etcd, c.Name)
-	if record == nil {
-		return nil, err
-	}
-	h, actual, err := reconcile.EtcdShards{Client: a.etcd}.Inherited(ctx, c.Name)
 	if err != nil {
 		return nil, err
 	}
+	h, actual, err := reconcile.EtcdShards{Client: a.etcd}.Inherited(ctx, c.Name)
+	if err != nil || record == nil && len(h.Values) == 0 {
+		return nil, err
+	}
+	var generation uint64
+	if record != nil {
+		generation = record.Generation
+	}
 	p := &paired{Cluster: c, record: record, actual: actual, inherited: actual}
 	if p.local, err = a.settingsOf(ctx, c, nil); err == nil && !p.frozen() {
-		p.inherited = h.Overrides(record.Generation, p.local, actual)
+		p.inherited = h.Overrides(generation, p.local, actual)
 	}
 	return p, err
 }

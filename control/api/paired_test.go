@@ -67,6 +67,11 @@ func TestChangesApplyToAPairOrAreRefused(t *testing.T) {
 	enter("shop", "following")
 	says(200, "", password, "app", 3, here) // with opposite roles, one region must go first
 
+	says(201, "", create, "restored", `"restore_from":"bank"`)
+	put("restored/inherited", `{"version":1,"local":{"acl_name":"apps"},"values":{"users/copied":"on"}}`)
+	says(404, "cluster restored has user copied", "DELETE users/copied")
+
+	says(422, "a drill cannot reach", create, "copy", `"drill":true,"restore_from":"shop","mirror_store":"west"`)
 	says(422, "required for a drill", create, "copy", `"drill":true`)
 	says(422, "needs the acl_name", `POST clusters {"name":"copy","node_memory":"1GiB","acl_name":"open-access","drill":true,"restore_from":"shop"}`)
 }

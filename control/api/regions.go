@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"time"
 
 	"github.com/redoubtdb/redoubt/control/internal/regions"
 	"github.com/redoubtdb/redoubt/control/spec"
@@ -41,6 +42,25 @@ var (
 func promoteAndEvict(r *region.Region, ctx context.Context, o region.Options) (*region.Status, error) {
 	o.AllowKeyLoss = true
 	return r.Promote(ctx, o)
+}
+
+// within returns the request with a timeout, if one is given.
+func (q regionRequest) within(text string) (regionRequest, error) {
+	timeout, err := time.ParseDuration(text)
+	switch {
+	case text == "":
+		return q, nil
+	case q.reason != switchover.reason:
+		return q, spec.Problems{{Path: "timeout", Message: "applies only to a switchover"}}
+	case err != nil || timeout <= 0:
+		return q, spec.Problems{{Path: "timeout", Message: "must be a duration greater than 0, such as 30s"}}
+	}
+	step := q.step
+	q.step = func(r *region.Region, ctx context.Context, o region.Options) (*region.Status, error) {
+		o.Timeout = timeout
+		return step(r, ctx, o)
+	}
+	return q, nil
 }
 
 type regionHandler func(r *request, c *spec.Cluster, body fields) (any, error)
@@ -98,8 +118,12 @@ func (a *API) changeRegion(change regionRequest) regionHandler {
 		if err := body.over(&in, false).Err(); err != nil {
 			return nil, err
 		}
+		limited, err := change.within(in.Timeout)
+		if err != nil {
+			return nil, err
+		}
 		r.changes(nil, in)
-		return a.requestRegion(r.Context(), r.by(), c, change, in.Generation)
+		return a.requestRegion(r.Context(), r.by(), c, limited, in.Generation)
 	}
 }
 

@@ -39,6 +39,8 @@ func TestMirrorRequests(t *testing.T) {
 		{reader, 403, `POST clusters/shop/switchover {"generation":1}`, "operate"},
 		{shop, 422, "POST clusters/shop/switchover", "generation"},
 		{shop, 422, `POST clusters/shop/switchover {"generation":-1}`, "not negative"},
+		{shop, 422, `POST clusters/shop/switchover {"generation":1,"timeout":"0s"}`, "greater than 0"},
+		{shop, 422, `POST clusters/shop/detach {"generation":1,"timeout":"5s"}`, "only to a switchover"},
 		{shop, 422, `POST clusters/shop/promote {"generation":1}`, "allow_data_loss"},
 		{shop, 422, `POST clusters/shop/promote {"allow_data_loss":true}`, "generation"},
 		{shop, 409, `DELETE clusters/shop {"generation":1}`, wire.ProblemGeneration},

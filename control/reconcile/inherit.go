@@ -84,3 +84,13 @@ func overlay(local, inherited map[string]string) map[string]string {
 func inheritedNames(inherited map[string]string) []string {
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(inherited)), func(key string) bool { return strings.HasPrefix(key, "acls/") })
 }
+
+// removedUsers names the users of whom only the removal is inherited.
+func removedUsers(inherited []string, effective map[string]string) (names []string) {
+	for _, key := range inherited {
+		if name, ok := strings.CutPrefix(key, "users/"); ok && effective[key] == "" {
+			names = append(names, name)
+		}
+	}
+	return names
+}

@@ -214,4 +214,6 @@ type Input struct {
 	Region    Region
 	// Inherited names the settings that the cluster has from another region.
 	Inherited []string
+	// RemovedUsers names the users among those that the other region does not have.
+	RemovedUsers []string
 }

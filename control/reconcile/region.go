@@ -83,7 +83,7 @@ func (d *Driver) region(ctx context.Context, c *Cluster) (r Region, err error) {
 
 // publish writes a cluster's users and parameters for its nodes. In a pair of regions, it replaces the parameters and
 // the number of shards in the input with those that are in effect.
-func (d *Driver) publish(ctx context.Context, in *observed, access Access) error {
+func (d *Driver) publish(ctx context.Context, in *observed, access Access) (err error) {
 	c, r := &in.Cluster, in.Region
 	local := project(access, in.parameters)
 	if c.Deleting != nil || r.Following && r.Generation == 0 && c.Status.ObservedVersion == 0 {
@@ -93,7 +93,13 @@ func (d *Driver) publish(ctx context.Context, in *observed, access Access) error
 	if ok && c.Spec.Drill {
 		return publishDrill(ctx, heir, in)
 	}
-	if !ok || r.Generation == 0 && c.Status.Region == nil {
+	inherits := r.Generation > 0 || c.Status.Region != nil
+	if ok && !inherits && c.Status.ObservedVersion == 0 {
+		if inherits, err = d.inheritFromSource(ctx, heir, c, access); err != nil {
+			return err
+		}
+	}
+	if !ok || !inherits {
 		return d.cfg.Shards.Project(ctx, c.Name, local)
 	}
 	heir = heir.While(r.Unchanged)
@@ -113,6 +119,7 @@ func (d *Driver) publish(ctx context.Context, in *observed, access Access) error
 		next = was.next(r.Generation, local, actual)
 		effective, in.Inherited = overlay(local, next.Values), inheritedNames(next.Values)
 	}
+	in.RemovedUsers = removedUsers(in.Inherited, effective)
 	if !sameJSON(was, next) {
 		if err := heir.SetInheritance(ctx, c.Name, next); err != nil {
 			return err
@@ -148,7 +155,7 @@ func (d *decider) describeRegion() {
 		d.status.Region = nil
 		return
 	}
-	now := &spec.RegionStatus{Role: spec.RolePrimary, Generation: r.Generation, Inherited: d.in.Inherited, PeerCACertificate: r.PeerCA}
+	now := &spec.RegionStatus{Role: spec.RolePrimary, Generation: r.Generation, Inherited: d.in.Inherited, RemovedUsers: d.in.RemovedUsers, PeerCACertificate: r.PeerCA}
 	if r.Following {
 		now.Role = spec.RoleStandby
 	}
@@ -158,6 +165,6 @@ func (d *decider) describeRegion() {
 	d.events = append(d.events, Event{Reason: "RegionRole", Message: "this region is now the " + now.Role})
 	if !r.Following && len(now.Inherited) > 0 {
 		d.events = append(d.events, Event{Warning: true, Reason: "Inherited", Message: "these settings stay as the other region had them until you change them here: " +
-			strings.Join(abridge(now.Inherited, mostReasons), ", ")})
+			strings.Join(abridge(now.DescribeInherited(), mostReasons), ", ")})
 	}
 }

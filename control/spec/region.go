@@ -1,6 +1,10 @@
 package spec
 
-import "github.com/redoubtdb/redoubt/internal/storage/autosnap"
+import (
+	"slices"
+
+	"github.com/redoubtdb/redoubt/internal/storage/autosnap"
+)
 
 // Values of RegionStatus.Role.
 const (
@@ -17,8 +21,21 @@ type RegionStatus struct {
 	// Inherited lists what the cluster has from the other region although its resources here say otherwise:
 	// users/<name>, parameters/<name> and num_shards.
 	Inherited []string `json:"inherited,omitempty"`
+	// RemovedUsers names the users in Inherited that cannot log in, because the other region does not have them.
+	RemovedUsers []string `json:"removed_users,omitempty"`
 	// PeerCACertificate is the other region's ca_certificate, once it is known.
 	PeerCACertificate string `json:"peer_ca_certificate,omitempty"`
+}
+
+// DescribeInherited returns Inherited for display, with the removed users marked.
+func (r *RegionStatus) DescribeInherited() []string {
+	all := slices.Clone(r.Inherited)
+	for _, name := range r.RemovedUsers {
+		if i := slices.Index(all, "users/"+name); i >= 0 {
+			all[i] += " (removed)"
+		}
+	}
+	return all
 }
 
 // KeepMirror gives c the mirror of was, and the role that it was created with.

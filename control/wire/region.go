@@ -49,6 +49,8 @@ type StandbyFinding struct {
 type ChangeRegion struct {
 	// Generation must be the current one, so that a repeated or delayed request cannot change the roles again.
 	Generation uint64 `json:"generation"`
+	// Timeout is how long a switchover may stay undecided, such as "30s"; "": a minute.
+	Timeout string `json:"timeout,omitempty"`
 }
 
 // Promote requests a standby's promotion.

@@ -53,7 +53,7 @@ func TestOnlyS3GoesThroughAProxy(t *testing.T) {
 	}
 	out := redoubt(nil, "status", "--etcd", etcd)
 	hosts := seen()
-	if !strings.Contains(out, "cluster c has no shard 0") || slices.Contains(hosts, "CONNECT "+strings.TrimPrefix(etcd, "http://")) {
+	if !strings.Contains(out, "cluster c: not found in etcd") || slices.Contains(hosts, "CONNECT "+strings.TrimPrefix(etcd, "http://")) {
 		t.Errorf("etcd: %q; the proxy was asked for %q", out, hosts)
 	}
 	if !slices.Contains(hosts, "CONNECT "+s3) {

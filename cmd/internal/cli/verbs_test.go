@@ -38,7 +38,7 @@ func TestVerbsRefuseFlagsOfTheOtherRoute(t *testing.T) {
 		"snapshot create a --tags a=b" + direct:    "--tags needs the control plane",
 		"snapshot delete a --force" + api:          "--force does not work",
 		"snapshot update a" + api:                  "nothing to update",
-		"switchover --timeout 5s" + api:            "--timeout does not work",
+		"switchover --timeout 0s" + api:            "greater than 0",
 		"promote --shard 1" + api:                  "omit --shard",
 		"standby create --mirror-store e" + direct: "--mirror-store needs the control plane",
 		"import --replace" + from + api:            "--replace does not work",

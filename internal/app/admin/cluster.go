@@ -10,6 +10,8 @@ import (
 	"context"
 	"fmt"
 
+	clientv3 "go.etcd.io/etcd/client/v3"
+
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/storage/clusterlog"
 	"github.com/redoubtdb/redoubt/internal/storage/ownership"
@@ -55,9 +57,20 @@ type Shard struct {
 func (s Shard) State(ctx context.Context) (etcdfence.State, error) {
 	st, err := s.Fence.State(ctx)
 	if err == nil && !st.Initialized {
-		err = fmt.Errorf("cluster %s has no shard %d: %w", s.cluster.Name, s.Number, ErrNotFound)
+		err = s.notFound(ctx)
 	}
 	return st, err
+}
+
+// notFound tells an unknown cluster from a missing shard. Shard 0 is the default, so the user may not have named it.
+func (s Shard) notFound(ctx context.Context) error {
+	name := s.cluster.Name
+	if s.Number == 0 {
+		if keys, err := s.cluster.Etcd.Get(ctx, "/redoubt/"+name+"/", clientv3.WithPrefix(), clientv3.WithCountOnly()); err == nil && keys.Count == 0 {
+			return fmt.Errorf("cluster %s: %w in etcd; check its name", name, ErrNotFound)
+		}
+	}
+	return fmt.Errorf("cluster %s has no shard %d: %w", name, s.Number, ErrNotFound)
 }
 
 // CheckOwner returns s3segments.ErrNotOwner if the shard's objects belong to another etcd.

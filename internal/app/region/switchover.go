@@ -80,8 +80,7 @@ func (r *Region) findPrimary(ctx context.Context) (primary *pairing.Record, loca
 		return own, true, err
 	}
 	if r.other == nil {
-		return nil, false, pairing.Refuse("this region is the standby; run the command in the primary region, or name that region's bucket with --peer. " +
-			"A managed cluster needs neither, unless you set --timeout")
+		return nil, false, pairing.Refuse("this region is the standby; run the command in the primary region, or name that region's bucket with --peer")
 	}
 	primary, err = r.readPeer(ctx)
 	if err == nil && !own.PairedWith(primary) {

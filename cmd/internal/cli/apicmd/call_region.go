@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"strconv"
+	"time"
 
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/output"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/usage"
@@ -26,8 +27,23 @@ func (c Call) ShowRegion() error {
 }
 
 // Switchover exchanges the regions' roles. Here and below, generation 0 means the current one.
-func (c Call) Switchover(generation uint64) error {
-	return c.changeRegion(regionChange{send: (*apiclient.Clusters).Switchover, changesRole: true}, generation)
+// A timeout of 0 is not sent, because an older control plane refuses the field.
+func (c Call) Switchover(generation uint64, timeout time.Duration) error {
+	change := regionChange{send: (*apiclient.Clusters).Switchover, changesRole: true}
+	if timeout > 0 {
+		change.timeout = timeout.String()
+	}
+	return ExplainInterruptedSwitchover(c.cmd.Context(), c.changeRegion(change, generation))
+}
+
+// ExplainInterruptedSwitchover replaces the error of a switchover whose command was interrupted.
+func ExplainInterruptedSwitchover(ctx context.Context, err error) error {
+	if err == nil || ctx.Err() == nil {
+		return err
+	}
+	return errors.New("interrupted. Once requested, a switchover continues until it completes or times out, and writes may pause meanwhile.\n" +
+		"`redoubt standby status` shows its state, and `redoubt switchover --cancel` ends it unless it is decided.\n" +
+		"Check the roles before you repeat this command, or it may switch back")
 }
 
 // CancelSwitchover cancels a switchover that is not decided.
@@ -44,6 +60,7 @@ func (c Call) Detach(generation uint64) error {
 type regionChange struct {
 	send        func(*apiclient.Clusters, context.Context, string, wire.ChangeRegion) (*wire.RegionPair, error)
 	changesRole bool
+	timeout     string
 }
 
 func (c Call) changeRegion(r regionChange, generation uint64) error {
@@ -54,7 +71,7 @@ func (c Call) changeRegion(r regionChange, generation uint64) error {
 	if was.Generation == 0 {
 		return fmt.Errorf("cluster %s has no standby: create one in the other region with `redoubt standby create`", c.cluster)
 	}
-	if _, err := r.send(c.client.Clusters, c.cmd.Context(), c.cluster, wire.ChangeRegion{Generation: cmp.Or(generation, was.Generation)}); err != nil {
+	if _, err := r.send(c.client.Clusters, c.cmd.Context(), c.cluster, wire.ChangeRegion{Generation: cmp.Or(generation, was.Generation), Timeout: r.timeout}); err != nil {
 		return err
 	}
 	if r.changesRole {

@@ -17,7 +17,7 @@ func newClusterRegion() *cobra.Command {
 This is the former spelling of "redoubt standby", "switchover" and "promote".
 
 `+exit.Help)
-	switchover := regionChangeCommand(Call.Switchover, "switchover",
+	switchover := regionChangeCommand(func(c Call, generation uint64) error { return c.Switchover(generation, 0) }, "switchover",
 		"Exchange the roles of the two regions without losing a write",
 		"Starts a switchover in either region, and waits for it. Both control planes must be\nrunning. They cancel it if it is not decided within a minute.")
 	cancel := regionChangeCommand(Call.CancelSwitchover, "cancel",
@@ -77,7 +77,7 @@ func (s clusterState) region() string {
 	}
 	text := fmt.Sprintf("%s, generation %d", r.Role, r.Generation)
 	if len(r.Inherited) > 0 {
-		text += "; inherited: " + strings.Join(r.Inherited, ", ")
+		text += "; inherited: " + strings.Join(r.DescribeInherited(), ", ")
 	}
 	return text
 }

@@ -46,8 +46,8 @@ func createOnServer(cmd *cobra.Command, c *apiclient.Client, in spec.Cluster) (m
 	if _, err := c.Clusters.Get(ctx, in.Name); err == nil {
 		return nil, nil, fmt.Errorf("cluster %s already exists", in.Name)
 	}
-	if in.Standby { // it inherits the primary region's users
-		made, err = createWithACL(ctx, c, in)
+	if in.Standby {
+		made, err = createStandby(ctx, c, in)
 		return made, nil, err
 	}
 	password := rand.Text()
@@ -69,6 +69,28 @@ func createOnServer(cmd *cobra.Command, c *apiclient.Client, in spec.Cluster) (m
 		}
 		printLogin(w, in, status, password)
 	}, nil
+}
+
+// createStandby reuses the ACL that a deleted cluster has left. That allows no further login, because a standby
+// inherits the primary region's users.
+func createStandby(ctx context.Context, c *apiclient.Client, in spec.Cluster) (*wire.Resource[spec.Cluster], error) {
+	_, err := c.ACLs.Get(ctx, in.ACLName)
+	if _, missing := errors.AsType[*apiclient.NotFoundError](err); missing {
+		return createWithACL(ctx, c, in)
+	} else if err != nil {
+		return nil, err
+	}
+	all, err := c.Clusters.List(ctx)
+	if err != nil {
+		return nil, err
+	}
+	for _, other := range all {
+		if other.Spec.ACLName == in.ACLName && !other.Spec.Drill {
+			return nil, fmt.Errorf("cluster %s uses ACL %s, whose users could not be changed here while a standby shares it: "+
+				"select this ACL or another with --acl-name", other.Spec.Name, in.ACLName)
+		}
+	}
+	return c.Clusters.Create(ctx, in)
 }
 
 // createWithACL creates a cluster and the ACL that it names.

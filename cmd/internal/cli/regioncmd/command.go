@@ -29,6 +29,8 @@ type command struct {
 	asJSON  *bool
 	verb    target.Verb
 	managed func(apicmd.Call) error // the command through the control plane
+	// check may refuse the direct route. It may be nil.
+	check func(context.Context, *target.Session) error
 }
 
 func newCommand(cmd *cobra.Command) *command {
@@ -57,6 +59,11 @@ func (c *command) runs(run func(context.Context, *region.Region) error) *cobra.C
 		}
 		ctx, cancel := s.WhileRunning(cmd.Context())
 		defer cancel()
+		if c.check != nil {
+			if err := c.check(ctx, s); err != nil {
+				return err
+			}
+		}
 		other, err := c.openOther(ctx, s)
 		if err != nil {
 			return err

@@ -39,6 +39,7 @@ A promotion cannot be cancelled. If the command is interrupted, run it again.`,
 	yes := c.Flags().Bool("yes", false, "do not ask for confirmation on a terminal")
 	asks := func() bool { return !*yes && !*c.asJSON && output.IsTerminal(c.OutOrStdout()) }
 	c.addGenerationFlag()
+	c.check = checkNotDeleted
 	c.managed = func(call apicmd.Call) error {
 		return call.Promote(apicmd.Promotion{AllowDataLoss: *allow, AllowKeyLoss: c.options.AllowKeyLoss, DryRun: *dryRun, Yes: !asks()}, c.options.Generation)
 	}

@@ -2,7 +2,6 @@ package regioncmd
 
 import (
 	"context"
-	"fmt"
 	"slices"
 
 	"github.com/spf13/cobra"
@@ -37,17 +36,23 @@ redoubt dev know it.`,
 	cancel := c.Flags().Bool("cancel", false, "cancel a switchover that is not yet decided")
 	c.Flags().DurationVar(&c.options.Timeout, "timeout", region.DefaultTimeout, "cancel the switchover unless it is decided within this time")
 	c.addGenerationFlag()
-	c.verb = target.Verb{DirectFlags: []string{"timeout"}, Owned: isManagedStandby}
+	c.verb = target.Verb{Owned: isManagedStandby}
 	c.addOtherFlags("peer")
+	badTimeout := usage.Errorf(c.Command, "--timeout must be greater than 0")
 	c.managed = func(call apicmd.Call) error {
-		if *cancel {
+		switch {
+		case c.options.Timeout <= 0:
+			return badTimeout
+		case *cancel:
 			return call.CancelSwitchover(c.options.Generation)
+		case c.Flags().Changed("timeout"):
+			return call.Switchover(c.options.Generation, c.options.Timeout)
 		}
-		return call.Switchover(c.options.Generation)
+		return call.Switchover(c.options.Generation, 0)
 	}
 	return c.runs(func(ctx context.Context, r *region.Region) error {
 		if c.options.Timeout <= 0 {
-			return usage.Errorf(c.Command, "--timeout must be greater than 0")
+			return badTimeout
 		}
 		do, outcome := r.Switchover, "complete. This region is now"
 		if *cancel {
@@ -58,10 +63,7 @@ redoubt dev know it.`,
 		s, err := c.request(ctx, do)
 		c.warn(found)
 		if err != nil {
-			if ctx.Err() != nil {
-				fmt.Fprintln(c.ErrOrStderr(), "The switchover may continue; see `redoubt standby status`.")
-			}
-			return err
+			return apicmd.ExplainInterruptedSwitchover(ctx, err)
 		}
 		return c.print(s, "The switchover is %s the %s, in generation %d.", outcome, s.Role, s.Generation)
 	})

@@ -1,0 +1,82 @@
+package reconcile
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"slices"
+	"strings"
+	"testing"
+
+	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/redoubtdb/redoubt/control/spec"
+)
+
+// promotedStore has a promoted cluster with one snapshot.
+type promotedStore struct{ Store }
+
+func (promotedStore) Cluster(_ context.Context, name string) (*Cluster, error) {
+	if name != "promoted" {
+		return nil, nil
+	}
+	return &Cluster{Name: name, Spec: spec.Cluster{ACLName: "apps"}, Status: spec.ClusterStatus{Region: &spec.RegionStatus{Role: spec.RolePrimary}}}, nil
+}
+
+func (promotedStore) Snapshots(context.Context) ([]Snapshot, error) {
+	return []Snapshot{{Name: "nightly", Status: spec.SnapshotStatus{ClusterName: "promoted"}}}, nil
+}
+
+func copiesInherit(t *testing.T, cli *clientv3.Client) {
+	ctx, shards := t.Context(), EtcdShards{Client: cli, Fence: Fence{Key: "/absent"}}
+	d := &Driver{cfg: Config{Store: promotedStore{}, Shards: shards}}
+	here := Access{Users: []spec.User{{Name: "old", AccessString: "on"}}}
+	there := Access{Users: []spec.User{{Name: "app", AccessString: "on"}}}
+	local, actual := project(here, nil), project(there, nil)
+	local[settingACL] = "apps"
+	h := Inheritance{Following: true, Local: local}.next(2, local, overlay(actual, map[string]string{settingShards: "3"}))
+	if err := errors.Join(shards.SetInheritance(ctx, "promoted", h), shards.Project(ctx, "promoted", actual)); err != nil {
+		t.Fatal(err)
+	}
+	// pass checks the users that a pass publishes, and what its status lists.
+	pass := func(c *Cluster, access, want Access, listed string) {
+		t.Helper()
+		in := observed{Input: Input{Cluster: *c, Shards: map[int]Shard{0: {}}}}
+		if err := d.publish(ctx, &in, access); err != nil {
+			t.Fatal(err)
+		}
+		if _, got, err := shards.Inherited(ctx, c.Name); err != nil || !maps.Equal(got, project(want, nil)) {
+			t.Errorf("%s has %v, %v", c.Name, got, err)
+		}
+		var got string
+		if c.Status.Region, c.Status.ObservedVersion = Decide(in.Input).Status.Region, 1; c.Status.Region != nil {
+			got = strings.Join(c.Status.Region.DescribeInherited(), ", ")
+		}
+		if got != listed {
+			t.Errorf("%s lists %q, want %q", c.Name, got, listed)
+		}
+	}
+	restored := func(name, acl, from, snapshot string) *Cluster {
+		c := &Cluster{Name: name, Spec: spec.NewCluster(name)}
+		c.Spec.ACLName, c.Spec.RestoreFrom, c.Spec.SnapshotName = acl, from, snapshot
+		return c
+	}
+	for _, c := range []*Cluster{restored("of-log", "apps", "promoted", ""), restored("of-snapshot", "apps", "", "nightly")} {
+		for range 2 {
+			pass(c, here, there, "users/app, users/old (removed)")
+		}
+		revoked := Access{Users: []spec.User{{Name: "app", AccessString: "off"}}}
+		pass(c, Access{Users: slices.Concat(here.Users, revoked.Users)}, revoked, "users/old (removed)")
+		pass(c, revoked, revoked, "")
+	}
+	pass(restored("other-acl", "others", "promoted", ""), here, here, "")
+	pass(restored("orphan", "apps", "deleted", ""), here, here, "")
+
+	earlier := restored("earlier", "apps", "promoted", "")
+	earlier.Status.ObservedVersion = 1
+	pass(earlier, here, here, "")
+
+	drill := restored("drill", "apps", "promoted", "")
+	drill.Spec.Drill = true
+	pass(drill, here, there, "")
+}

@@ -1,0 +1,50 @@
+package servers
+
+import (
+	"context"
+	"testing"
+
+	"github.com/redis/go-redis/v9"
+
+	"github.com/redoubtdb/redoubt/internal/app/machine/home"
+	"github.com/redoubtdb/redoubt/internal/test/cluster"
+	"github.com/redoubtdb/redoubt/internal/test/stores"
+	"github.com/redoubtdb/redoubt/internal/test/testenv"
+)
+
+func TestStandbyIsDeletedAndCreatedAgain(t *testing.T) {
+	testenv.Exhaustive(t)
+	step := steps(t)
+	eastS3, westS3, program := stores.StartVersityGW(t), stores.StartVersityGW(t), testenv.Redoubt(t)
+	east, west := newMachine(t, "east", program), newMachine(t, "west", program)
+	east.Start(east.InitArgs(eastS3, cluster.MirrorArgs(t, westS3)...)...).AwaitReady()
+	west.Start(west.InitArgs(westS3, append(cluster.MirrorArgs(t, eastS3), "--encryption-key", "file:"+east.Dir.Path(home.MasterKey))...)...)
+	app := east.createShop("--num-replicas-per-shard", "0", "--mirror-store", "other")
+	app.write(east)
+	west.AwaitReady()
+	const create = "standby create --cluster shop --mirror-store other" + smallCluster
+	west.says(0, create, "was created")
+
+	step("a deleted standby is not promoted, and can be created again")
+	west.says(0, "cluster delete shop --wait")
+	west.says(3, "promote --cluster shop --allow-data-loss --yes", "standby create")
+	west.says(3, "failover --cluster shpo", "check its name")
+	west.says(0, create, "was created")
+	west.AwaitOutput("history orders --cluster shop", "SADD orders 1")
+
+	step("the standby's timeout cancels a switchover")
+	west.says(1, "switchover --cluster shop --timeout 1ns", "roles are unchanged")
+
+	step("a copy of the promoted cluster accepts the first region's login")
+	east.PowerOff()
+	west.says(0, "promote --cluster shop --allow-data-loss --yes", "primary")
+	west.AwaitOutput("cluster show shop", "primary, generation")
+	west.says(0, "cluster create copy --restore-from shop --acl-name shop --wait"+smallCluster)
+	file := t.TempDir() + "/ca.pem"
+	west.says(0, "cluster connection copy --ca-file "+file)
+	login := app.at(west, "copy")
+	login.TLSConfig.RootCAs, login.TLSConfig.ServerName = west.certPool(file), "copy"
+	c := redis.NewClient(login)
+	defer c.Close()
+	testenv.Eventually(t, patience, "a write to the copy", func(ctx context.Context) error { return c.SAdd(ctx, "orders", "copy").Err() })
+}
