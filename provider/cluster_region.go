@@ -41,7 +41,8 @@ func regionAttributes() map[string]schema.Attribute {
 
 func (m *regionFacts) fillRegion(c *spec.Cluster, status *spec.RegionStatus) {
 	*m = regionFacts{MirrorStore: textOrNull(c.MirrorStore), MirrorRetention: textOrNull(c.MirrorRetention)}
-	if status != nil {
+	// A restored copy has a status only while it keeps inherited users, which an apply can end.
+	if status != nil && (c.MirrorStore != "" || status.Generation > 0 || status.Role == spec.RoleStandby) {
 		m.RegionRole, m.RegionGeneration = types.StringValue(status.Role), types.Int64Value(int64(status.Generation))
 	}
 }
