@@ -36,12 +36,17 @@ func (s *supervisor) startRevision() (err error) {
 		return err
 	}
 	r.started = s.startSums()
-	return s.update(func(next *home.State) {
+	original := s.dir.IsOriginal()
+	err = s.update(func(next *home.State) {
 		if next.Nodes.Sum != r.started.Nodes {
 			next.Nodes = home.NodeSettings{Sum: r.started.Nodes, Since: s.started}
 			next.StoreChecked = next.StoreChecked && s.secrets.Revision == 0
 		}
 	})
+	if err != nil || !original {
+		return err
+	}
+	return s.dir.MarkOriginal() // or this save would look like a copy, which waits for the bucket
 }
 
 func (s *supervisor) startSums() home.StartSums {
