@@ -41,7 +41,8 @@ func regionAttributes() map[string]schema.Attribute {
 
 func (m *regionFacts) fillRegion(c *spec.Cluster, status *spec.RegionStatus) {
 	*m = regionFacts{MirrorStore: textOrNull(c.MirrorStore), MirrorRetention: textOrNull(c.MirrorRetention)}
-	if status != nil {
+	// A restored copy has a status only while it keeps inherited users, which an apply can end.
+	if status != nil && (c.MirrorStore != "" || status.Generation > 0 || status.Role == spec.RoleStandby) {
 		m.RegionRole, m.RegionGeneration = types.StringValue(status.Role), types.Int64Value(int64(status.Generation))
 	}
 }
@@ -79,6 +80,6 @@ func (m *regionFacts) plannedGeneration(now *wire.Resource[spec.Cluster]) *uint6
 func warnOfInheritance(now *wire.Resource[spec.Cluster], diags *diag.Diagnostics) {
 	if r := reportedStatus(now).Region; r != nil && r.Role == spec.RolePrimary && len(r.Inherited) > 0 {
 		diags.AddWarning("Cluster "+now.Spec.Name+" has settings from the other region",
-			"These differ from this region's resources, and stay until you change them here: "+strings.Join(r.Inherited, ", ")+".")
+			"These differ from this region's resources, and stay until you change them here: "+strings.Join(r.DescribeInherited(), ", ")+".")
 	}
 }
