@@ -210,7 +210,9 @@ func TestTransactionsMove(t *testing.T) {
 		})
 		p.failOver()
 		for _, c := range unaffected {
-			c.Expect([2]string{"MULTI", "+OK"}, [2]string{"INCR w", "+QUEUED"}, [2]string{"DEL w", "+QUEUED"}, [2]string{"EXEC", "[:1 :1]"})
+			c.Expect([2]string{"MULTI", "+OK"}, [2]string{"INCR w", "+QUEUED"}, [2]string{"DEL w", "+QUEUED"})
+			c.Send("EXEC")
+			expectReply(t, c, "[:1 :1]")
 		}
 		for _, c := range watching {
 			c.Expect([2]string{"MULTI", "+OK"}, [2]string{"INCR w", "+QUEUED"}, [2]string{"EXEC", "*-1"})
