@@ -51,6 +51,7 @@ func Await(ctx context.Context, what string, fn func(ctx context.Context) error)
 
 func poll(ctx context.Context, fn func(ctx context.Context) error) error {
 	pause := 2 * time.Millisecond
+	var last error
 	for {
 		err := fn(ctx)
 		if err == nil {
@@ -59,9 +60,12 @@ func poll(ctx context.Context, fn func(ctx context.Context) error) error {
 		if hopeless := (*hopelessError)(nil); errors.As(err, &hopeless) {
 			return hopeless.err
 		}
+		if last == nil || ctx.Err() == nil { // an attempt that was cut short hides the reason
+			last = err
+		}
 		select {
 		case <-ctx.Done():
-			return fmt.Errorf("%w: %w", context.Cause(ctx), err)
+			return fmt.Errorf("%w: %w", context.Cause(ctx), last)
 		case <-time.After(pause):
 		}
 		pause = min(pause*3/2, 100*time.Millisecond)

@@ -32,7 +32,7 @@ func Extended(t TB) {
 	skipIn(t, "runs in make ci", QuickTier, CoreTier)
 }
 
-// Exhaustive is Extended for a further version, size or seed of something that `make ci` tests already.
+// Exhaustive is Extended for a further scenario, version, size or seed of something that `make ci` tests already.
 // Only `make test-all` and plain go test run it.
 func Exhaustive(t TB) {
 	t.Helper()
