@@ -44,13 +44,11 @@ func programJobs(t tier) []job {
 	}
 	builds := []testenv.Build{{Program: "redoubt"}}
 	if !t.basic() {
-		builds = append(builds,
-			testenv.Build{Program: "redoubt", Race: true},
-			testenv.Build{Program: "terraform-provider-redoubt"},
-		)
+		builds = append(builds, testenv.Build{Program: "terraform-provider-redoubt"})
 	}
 	if t == all {
 		builds = append(builds,
+			testenv.Build{Program: "redoubt", Race: true},
 			testenv.Build{Program: "redoubt", Tags: []string{"broken"}},
 			testenv.Build{Program: "redoubt", Tags: []string{"nextlevel"}},
 		)

@@ -22,6 +22,9 @@ const (
 	servers
 	// cluster tests start whole clusters. Fewer of them run at once.
 	cluster
+	// installation tests start several machines, each with etcd, a control plane and nodes. They need two CPUs,
+	// because every node has its own session, and so can take as much CPU time as all the rest of a job.
+	installation
 	// alone tests use every CPU or must not wait for one. Nothing else runs alongside them.
 	alone
 )
@@ -54,9 +57,9 @@ type pkg struct {
 	concurrent bool   // its code or its tests start goroutines, or use package sync
 }
 
-// defaultRule leaves the race detector to `make test-all` where it is unlikely to find a fault of the product.
+// defaultRule leaves the race detector to `make test-all`, except in the concurrent packages of the servers.
 func (p pkg) defaultRule() rule {
-	return rule{pkg: p.path, raceLater: !p.concurrent || supportPackages.MatchString(p.path)}
+	return rule{pkg: p.path, raceLater: !p.concurrent || supportPackages.MatchString(p.path) || toolPackages.MatchString(p.path)}
 }
 
 // jobsFor divides the tests of the packages into jobs, each test into exactly one. Jobs come in
@@ -100,7 +103,10 @@ const slotsPerCPU = 3
 
 // slots returns how much of its queue the job occupies.
 func (j job) slots() int {
-	if j.kind == compute || j.kind == cluster {
+	switch j.kind {
+	case installation:
+		return 2 * slotsPerCPU
+	case compute, cluster:
 		return slotsPerCPU
 	}
 	return slotsPerCPU - 1

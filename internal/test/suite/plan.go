@@ -22,10 +22,9 @@ var plan = []rule{
 	// Whole clusters of real processes.
 	{pkg: "internal/test/integration", tests: "TestKillPrimary", kind: alone, inCore: true},
 	{pkg: "internal/test/integration", tests: "TestLogStaysShort", kind: alone}, // its snapshots have the lowest CPU priority
+	{pkg: "internal/test/servers", kind: installation},
 	{pkg: "internal/test/integration", kind: cluster},
 	{pkg: "internal/test/clients", kind: cluster},
-	{pkg: "internal/test/servers", kind: cluster},
-	{pkg: "internal/test/operator", kind: cluster},
 	{pkg: "internal/test/golden", kind: cluster},
 	{pkg: "internal/test/release", kind: cluster},
 	{pkg: "internal/test/faults/nemesis", kind: cluster},
@@ -37,14 +36,13 @@ var plan = []rule{
 
 	// Slow tests of the migration tool, the benchmark and the fault campaign's own parts.
 	{pkg: "bench", raceLater: true},
-	{pkg: "internal/app/importer", tests: "TestImport|TestImportIntoShards|TestImportOverTwoEtcdsSurvivesOutages", raceLater: true}, // TestProof imports with the race detector
-	{pkg: "internal/app/importer"},
+	{pkg: "internal/app/importer", raceLater: true},
 	{pkg: "internal/test/faults/workload", tests: "TestModels.*", kind: compute},
 	{pkg: "internal/test/faults/workload", raceLater: true},
 
 	// The race detector makes these five to ten times slower, and other tests run the same goroutines with it.
-	{pkg: "internal/app/dev", tests: "TestShardedDev|TestDirectoryCopiedIntoShards", raceLater: true},
-	{pkg: "internal/app/restore", tests: "TestEveryMomentOfAMoveHasEveryKeyOnce", raceLater: true},
+	{pkg: "internal/data/search/vector", tests: "TestCompactionKeepsChangesAndViews|TestMemoryComesBackAfterDeletions|TestRecallSurvivesReplacement", raceLater: true},
+	{pkg: "internal/storage/region/mirror", raceLater: true},
 	{pkg: "snapshot", tests: "TestRandomMoments", raceLater: true},
 	{pkg: "node/internal/server", tests: "TestWholePipelineBeforeTheFirstReply", raceLater: true},
 
@@ -54,9 +52,10 @@ var plan = []rule{
 	{pkg: "node"},
 	{pkg: "cmd/internal/cli", tests: "TestToolsOnEveryLayout", kind: servers}, // one command at a time
 	{pkg: "cmd/internal/cli", raceLater: true},
-	// TestShardedRestoreEqualsModel runs the first seed with the race detector.
 	{pkg: "internal/app/restore", tests: "TestRestoreEqualsModel|TestShardedRestoreEqualsModelAtLength", kind: compute},
-	{pkg: "internal/app/restore"},
+	{pkg: "internal/app/restore", raceLater: true},
+	{pkg: "internal/app/dev", raceLater: true},
+	{pkg: "internal/app/machine"},
 	{pkg: "internal/app/region", tests: "TestSwitchoverFromEitherRegion|TestBothRegionsArePromoted"},
 	{pkg: "internal/app/region", kind: compute}, // under virtual time
 	{pkg: "provider", raceLater: true},
@@ -113,7 +112,8 @@ var plan = []rule{
 	// Twelve nodes under load. A switchover waits for as long as the standby lacks the CPU time to keep up.
 	{pkg: "internal/test/regions", kind: alone},
 
-	// The fault campaigns.
+	// The campaigns.
+	{pkg: "internal/test/operator", kind: alone},
 	{pkg: "internal/test/faults", kind: alone},
 	{pkg: "internal/test/faults/hostile", kind: alone},
 }

@@ -73,7 +73,7 @@ func (s *suite) run(ctx context.Context, patterns []string) error {
 	}
 	var wg sync.WaitGroup
 	wg.Go(func() { s.queue(ctx, of(compute), s.cpus*slotsPerCPU) })
-	s.queue(ctx, of(concurrent, servers, cluster), s.cpus*slotsPerCPU)
+	s.queue(ctx, of(concurrent, servers, cluster, installation), s.cpus*slotsPerCPU)
 	wg.Wait()
 	s.queue(ctx, of(alone), 1)
 	records := recordsOf(s.results)

@@ -25,6 +25,9 @@ func (t tier) basic() bool { return t == quick || t == core }
 // supportPackages matches the test suites, the benchmark, the manual and the deployment files.
 var supportPackages = regexp.MustCompile(`^(internal/test/.*|internal/base/broken|bench|docs|deploy/.*|terraform)$`)
 
+// toolPackages matches the command line and the tools that it runs.
+var toolPackages = regexp.MustCompile(`^(cmd|internal/app)/`)
+
 // selects reports whether a run of the whole module includes the job.
 func (t tier) selects(j job) bool {
 	return !t.basic() || !supportPackages.MatchString(j.pkg) || t == core && j.inCore
