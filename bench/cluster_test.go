@@ -5,10 +5,13 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"github.com/redoubtdb/redoubt/internal/test/testenv"
 )
 
 // TestClusterAndMigration runs the measurements of cluster mode, small.
 func TestClusterAndMigration(t *testing.T) {
+	testenv.Exhaustive(t)
 	c, err := parseFlags(strings.Fields("-ops cluster,migration,etcds -migrate 1 -rounds 1 -seconds 0.05 -requests 40 -keys 100 -clients 2 -pipelines 1 -repeat 0 "+
 		"-node-flags=--segment-age=200ms"), io.Discard)
 	if err != nil {

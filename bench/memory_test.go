@@ -4,10 +4,13 @@ import (
 	"io"
 	"strings"
 	"testing"
+
+	"github.com/redoubtdb/redoubt/internal/test/testenv"
 )
 
 // TestMemory is the measurement of memory, small and without Redoubt.
 func TestMemory(t *testing.T) {
+	testenv.Exhaustive(t)
 	c, err := parseFlags([]string{"-redis-only", "-memory", "-keys", "2000", "-gc", "100200", "-gc-hashes", "300", "-rounds", "1", "-seconds", "0.05"}, io.Discard)
 	if err != nil {
 		t.Fatal(err)

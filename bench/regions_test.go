@@ -11,7 +11,7 @@ import (
 
 // TestRegions is the measurement of a standby region, small.
 func TestRegions(t *testing.T) {
-	testenv.Extended(t)
+	testenv.Exhaustive(t)
 	c, err := parseFlags(strings.Fields("-ops regions -rounds 1 -seconds 0.01 -keys 100 -clients 1 -region-mb 1 -repeat 0"), io.Discard)
 	if err != nil {
 		t.Fatal(err)

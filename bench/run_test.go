@@ -39,6 +39,7 @@ func TestRun(t *testing.T) {
 
 // TestSustain is the measurement of long writes, idle connections, starts and encryption, small.
 func TestSustain(t *testing.T) {
+	testenv.Exhaustive(t)
 	c, err := parseFlags([]string{"-idle", "200", "-sustain", "50ms", "-encryption", "-starts", "7", "-clients", "1", "-rounds", "1", "-requests", "40", "-keys", "100"}, io.Discard)
 	if err != nil {
 		t.Fatal(err)

@@ -16,6 +16,7 @@ import (
 
 	"github.com/redoubtdb/redoubt/control/spec"
 	"github.com/redoubtdb/redoubt/control/wire"
+	"github.com/redoubtdb/redoubt/internal/test/testenv"
 )
 
 func user(name, access, mode string) string {
@@ -120,6 +121,7 @@ func TestPasswordsAreSentWhenTheirVersionChanges(t *testing.T) {
 
 // Passwords that are taken away, or announced and not given, would go on working.
 func TestPasswordsThatAreMissing(t *testing.T) {
+	testenv.Exhaustive(t)
 	t.Parallel()
 	c := startControl(t)
 	const app, first = "redoubt_user.app", "the first password"

@@ -11,6 +11,8 @@ import (
 	"github.com/hashicorp/terraform-plugin-testing/plancheck"
 	"github.com/hashicorp/terraform-plugin-testing/statecheck"
 	"github.com/hashicorp/terraform-plugin-testing/tfjsonpath"
+
+	"github.com/redoubtdb/redoubt/internal/test/testenv"
 )
 
 // consumer is what is given a cluster's endpoints, and is changed when they are others.
@@ -52,6 +54,7 @@ var (
 // What depends on the endpoints has nothing to do when nodes are moved, by a change or by a
 // failover.
 func TestEndpointsOutliveNodes(t *testing.T) {
+	testenv.Exhaustive(t)
 	t.Parallel()
 	c := startControl(t)
 	known := []statecheck.StateCheck{value(main, "cluster_endpoint", endpointOf("db.test", 6379)), value(main, "reader_endpoint", endpointOf("db.test", 6380))}
@@ -80,6 +83,7 @@ func TestEndpointsOutliveNodes(t *testing.T) {
 
 // Nodes that are too old have the primary itself as the endpoint, until they are upgraded.
 func TestEndpointsOfOldNodes(t *testing.T) {
+	testenv.Exhaustive(t)
 	t.Parallel()
 	c := startControl(t)
 	none := value(main, "reader_endpoint", knownvalue.ListSizeExact(0))

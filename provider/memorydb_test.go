@@ -6,6 +6,8 @@ import (
 	"testing"
 
 	"github.com/hashicorp/terraform-plugin-framework/types"
+
+	"github.com/redoubtdb/redoubt/internal/test/testenv"
 )
 
 func fromMemoryDB(defaults, arguments string) string {
@@ -33,6 +35,7 @@ func fromMemoryDB(defaults, arguments string) string {
 }
 
 func TestConfigurationOfMemoryDB(t *testing.T) {
+	testenv.Exhaustive(t)
 	t.Parallel()
 	c := startControl(t)
 	const first = "node_type = \"db.t4g.small\"\nengine_version = \"7.2\""

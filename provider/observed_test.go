@@ -14,6 +14,7 @@ import (
 
 	"github.com/redoubtdb/redoubt/control/spec"
 	"github.com/redoubtdb/redoubt/control/wire"
+	"github.com/redoubtdb/redoubt/internal/test/testenv"
 )
 
 // observes changes what the control plane says of a cluster.
@@ -116,6 +117,7 @@ const existing = `
 // when the primary is elsewhere later, and also when what the state shows then is copied
 // into the configuration.
 func TestGeneratedConfigurationAsksForWishesOnly(t *testing.T) {
+	testenv.Exhaustive(t)
 	t.Parallel()
 	c := startControl(t)
 	c.newWorkspace(t, existing).apply()

@@ -130,8 +130,8 @@ func (p *paste) redisCLI(command, want string) {
 // variables as the example's page says or the provider block, uses it with redis-cli,
 // changes it in place under load, and destroys it; aws lists its final snapshot.
 func TestDevWithTerraform(t *testing.T) {
+	testenv.Exhaustive(t)
 	t.Parallel()
-	testenv.Extended(t)
 	l := startLaptop(t)
 	p := l.shell()
 	p.before = l.pasted("with these in the environment:\n", "/token')\n")

@@ -20,8 +20,8 @@ import (
 )
 
 func TestRestoreHistoryAndChangesOnShards(t *testing.T) {
+	testenv.Exhaustive(t)
 	t.Parallel()
-	testenv.Extended(t)
 	l, ctx := startLaptopWith(t, nil), t.Context()
 	l.cli("cluster", "create", "shop", "--node-memory", "128MiB", "--acl-name", "open-access", "--num-shards", "2", "--num-replicas-per-shard", "0", "--tls-enabled=false", "--wait")
 	shop := redis.NewClusterClient(&redis.ClusterOptions{Addrs: []string{l.cluster("shop").endpoint()}})

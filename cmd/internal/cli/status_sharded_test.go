@@ -18,7 +18,7 @@ import (
 )
 
 func TestStatusAndDoctorFollowAResharding(t *testing.T) {
-	testenv.Extended(t)
+	testenv.Exhaustive(t)
 	t.Parallel()
 	const patience = 2 * time.Minute
 	c, etcdURL := newClusterWithoutEtcd(t), stores.StartEtcd(t, 1, stores.EtcdOptions{}).Endpoints()[0]

@@ -17,13 +17,13 @@ import (
 func TestConsoleThroughFailovers(t *testing.T) { play(t, "console.js", chromiumEnv(t)) }
 
 func TestConsoleThroughResharding(t *testing.T) {
-	testenv.Extended(t)
+	testenv.Exhaustive(t)
 	etcd := stores.StartEtcd(t, 1, stores.EtcdOptions{})
 	play(t, "shards.js", chromiumEnv(t), "ETCD_URL="+etcd.Endpoints()[0], fmt.Sprint("ETCD_PID=", etcd.Process(0).PID()))
 }
 
 func TestConsoleThroughSwitchover(t *testing.T) {
-	testenv.Extended(t)
+	testenv.Exhaustive(t)
 	t.Parallel()
 	chromium := chromiumEnv(t)
 	withDev(t, func(dir, ca string) {

@@ -49,6 +49,7 @@ func (q *queue) complaints() (lines []string) {
 // a steady supply of jobs, and with workers that wait for one all the time. No program logs an error or
 // exits, and every job that was queued is done.
 func TestPlannedFailoversAreInvisibleToJobs(t *testing.T) {
+	testenv.Exhaustive(t)
 	c := startCluster(t)
 	b := startBalancer(t, c.Nodes)
 	dir := t.TempDir()

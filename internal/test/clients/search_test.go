@@ -25,6 +25,7 @@ type searchPrograms struct {
 
 // TestSearchLibraries takes libraries that need JSON and search, unchanged from npm, through failovers.
 func TestSearchLibraries(t *testing.T) {
+	testenv.Exhaustive(t)
 	c := startCluster(t)
 	s := &searchPrograms{c: c, b: startBalancer(t, c.Nodes), dir: t.TempDir()}
 	must(t, os.CopyFS(s.dir, os.DirFS("search"))) // ES modules ignore NODE_PATH

@@ -111,6 +111,7 @@ func withoutErrors(errs []string, suffix string, limit int) []string {
 // failovers in between. None loses a write or sees an error, except for glideTimeout, and one nodeRedisDisconnect
 // per worker and former primary.
 func TestClusterClients(t *testing.T) {
+	testenv.Exhaustive(t)
 	d := startShardedDev(t, "--cluster-enabled")
 	var apps []*app
 	tested, alone := []string{"go-redis", "rueidis", "ioredis", "node-redis", "redis-py", "valkey-glide"}, len(libraries) == 1
@@ -259,6 +260,7 @@ func (d *shardedDev) signalPrimary(shard int, signal syscall.Signal) (pid int) {
 // TestReshardWhilePrimariesAreKilled goes from three shards to five. In mid-migration the command is interrupted,
 // every primary is killed, and so is dev. Every acknowledged write is there afterwards.
 func TestReshardWhilePrimariesAreKilled(t *testing.T) {
+	testenv.Exhaustive(t)
 	d := startShardedDev(t, "--shards", "3")
 	w := startWriters(t, d.client())
 	w.await(t, 500)

@@ -143,6 +143,7 @@ func TestLogStaysShort(t *testing.T) {
 // The process that makes a snapshot for a node publishes nothing once the node's place is another's, and
 // what one leaves that is killed goes with the next.
 func TestAutomaticSnapshotKilledAndReplaced(t *testing.T) {
+	testenv.Exhaustive(t)
 	t.Parallel()
 	d, addr := startDev(t, "--auto-aof-rewrite-percentage", "0")
 	dir, temp := d.Dir, t.TempDir()

@@ -74,6 +74,7 @@ resource "redoubt_cluster_import" "main" {
 // Terraform has a cluster follow a redis-server through the death of a control plane and a failover,
 // switches, and then leaves it alone.
 func TestControlPlaneImports(t *testing.T) {
+	testenv.Exhaustive(t)
 	t.Parallel()
 	h, ctx := startHosts(t, 2, nil), t.Context()
 	certs, tlsPort := testenv.NewTLS(t), testenv.FreePort(t)

@@ -63,7 +63,7 @@ resource "redoubt_cluster" "main" {
 }`
 
 func TestTerraformApplyBeforeRecoveryLosesNothing(t *testing.T) {
-	testenv.Extended(t)
+	testenv.Exhaustive(t)
 	t.Parallel()
 	h, ctx := startHostsOn(t, stores.StartEtcd(t, 1, stores.EtcdOptions{}), nil, 1, nil), t.Context()
 	plane := h.control("control")
@@ -128,6 +128,7 @@ func TestTerraformApplyBeforeRecoveryLosesNothing(t *testing.T) {
 }
 
 func TestDeletionWithSnapshotsThatEtcdDoesNotKnow(t *testing.T) {
+	testenv.Exhaustive(t)
 	t.Parallel()
 	h, ctx := startHostsOn(t, stores.StartEtcd(t, 1, stores.EtcdOptions{}), nil, 1, nil), t.Context()
 	c := h.startControl()

@@ -171,7 +171,7 @@ resource "redoubt_cluster" "main" {
 
 // An encrypted cluster gets a standby in another installation, whose own users and number of shards become outdated.
 func TestControlPlanesSwitchOverAndPromote(t *testing.T) {
-	testenv.Extended(t)
+	testenv.Exhaustive(t)
 	t.Parallel()
 	start := func(etcd *stores.Etcd) *hosts {
 		return startHostsOn(t, etcd, nil, 1, map[string]string{"segment-age": "1s"})
@@ -376,7 +376,7 @@ func cancelSwitchover(in, paused *managedRegion) {
 }
 
 func TestControlPlanesCancelDetachAndPairAgain(t *testing.T) {
-	testenv.Extended(t)
+	testenv.Exhaustive(t)
 	t.Parallel()
 	start := func() *hosts {
 		return startHostsOn(t, stores.StartEtcd(t, 1, stores.EtcdOptions{}), nil, 1, map[string]string{"segment-age": "1s"})

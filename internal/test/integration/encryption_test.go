@@ -173,6 +173,7 @@ func (c *testCluster) checkFilters(ring *keyring.Ring, key string) {
 
 // TestEncryptionBeginsAndKeysRotateUnderLoad: a cluster in plain text gets a key, a new data key and another master key.
 func TestEncryptionBeginsAndKeysRotateUnderLoad(t *testing.T) {
+	testenv.Exhaustive(t)
 	t.Parallel()
 	old, new := keytest.File(t), keytest.File(t)
 	c := startCluster(t, 2, cluster.NodeOptions{Flags: sealSoon})

@@ -17,6 +17,7 @@ import (
 
 // An operator without a control plane adds an etcd, loses each of the two in turn, and retires the second.
 func TestSecondEtcdFromRegistrationToRetirement(t *testing.T) {
+	testenv.Exhaustive(t)
 	t.Parallel()
 	ca, ctx := testenv.NewTLS(t), t.Context()
 	secure := stores.EtcdOptions{TLS: ca, Mutual: true}

@@ -107,6 +107,7 @@ func TestTwoEtcds(t *testing.T) {
 // TestRecoveredByMistake: a shard was recovered elsewhere while it lived, and goes on
 // where it was, though nothing was written elsewhere.
 func TestRecoveredByMistake(t *testing.T) {
+	testenv.Exhaustive(t)
 	t.Parallel()
 	first := startCluster(t, 1, cluster.NodeOptions{Flags: []string{"--segment-age", "100ms"}})
 	ws := startWriters(t, 2, first.Addrs)

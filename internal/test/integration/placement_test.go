@@ -15,6 +15,7 @@ import (
 // The primary is in another zone than etcd's leader. It stays while a node of the first release runs, and moves under
 // load once that node is gone.
 func TestPrimaryFollowsEtcdLeader(t *testing.T) {
+	testenv.Exhaustive(t)
 	t.Parallel()
 	const latency = 5 * time.Millisecond // well above the noise of a busy machine
 	released := testenv.Released(t)

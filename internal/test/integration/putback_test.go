@@ -68,6 +68,7 @@ func (c *testCluster) refuses(m *cluster.Node, want ...string) {
 // clean-up and snapshots refuse to go on from there; what was sealed comes back, and so
 // does what a second history has acknowledged meanwhile.
 func TestEtcdPutBack(t *testing.T) {
+	testenv.Exhaustive(t)
 	t.Parallel()
 	args := []string{"--lease-ttl", "1s", "--segment-age", "50ms"}
 	c := startCluster(t, 0, cluster.NodeOptions{})
@@ -211,6 +212,7 @@ func TestEtcdPutBackUnderNodes(t *testing.T) {
 // there is. What the nodes have in memory is saved, and the shard goes on with every
 // acknowledged write.
 func TestEtcdGoneUnderNodes(t *testing.T) {
+	testenv.Exhaustive(t)
 	t.Parallel()
 	for _, lost := range []bool{true, false} {
 		t.Run(fmt.Sprintf("lost=%v", lost), func(t *testing.T) {

@@ -139,6 +139,7 @@ func (c *testCluster) metadata(t *testing.T, key string) map[string]string {
 // TestSnapshot makes snapshots while writers write and looks at them with stock
 // tools: what they hold is what the cluster held.
 func TestSnapshot(t *testing.T) {
+	testenv.Exhaustive(t)
 	t.Parallel()
 	c := startCluster(t, 2, cluster.NodeOptions{Flags: []string{"--segment-size", "128KiB", "--segment-age", "1s"}})
 	primary := c.Primary()
@@ -319,6 +320,7 @@ func TestSnapshotDamaged(t *testing.T) {
 // TestSnapshotGC deletes what the kept snapshot makes superfluous, by a plan that
 // is stored, and nothing else.
 func TestSnapshotGC(t *testing.T) {
+	testenv.Exhaustive(t)
 	t.Parallel()
 	c := startCluster(t, 2, cluster.NodeOptions{Flags: []string{"--segment-size", "64KiB", "--segment-age", "200ms"}})
 	ctx := t.Context()

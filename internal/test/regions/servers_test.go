@@ -130,6 +130,7 @@ func startServerPair(t *testing.T) (a, b *serverRegion) {
 
 // The old primary's second etcd still has a shard that accepts writes.
 func TestRejoinAfterTheLossOfTheMainEtcd(t *testing.T) {
+	testenv.Exhaustive(t)
 	a, b := startServerPair(t)
 	a.awaitCopy(b, "before")
 	b.bucket.Cut()
@@ -150,6 +151,7 @@ func TestRejoinAfterTheLossOfTheMainEtcd(t *testing.T) {
 }
 
 func TestPromotionWithManagedUsersAndSecuredEtcds(t *testing.T) {
+	testenv.Exhaustive(t)
 	a, b := startServerPair(t)
 	b.awaitReply("[app default former]", "ACL USERS")
 	_, err := a.etcd.Delete(t.Context(), users+"former")

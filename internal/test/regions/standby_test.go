@@ -62,7 +62,7 @@ func (r *region) block(words string) func() string {
 
 // The two directories find each other without a proxy, on new ports after each start.
 func TestStandbyOfADirectory(t *testing.T) {
-	testenv.Extended(t)
+	testenv.Exhaustive(t)
 	t.Parallel()
 	a, b := newDev(t, "a", false), newDev(t, "b", false)
 	a.Args = append(a.Args, "--requirepass", password, "--encryption-key", keytest.File(t), "--encrypt-snapshots")

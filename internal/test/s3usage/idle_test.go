@@ -90,6 +90,7 @@ func (s *shard) countIdleHours() {
 }
 
 func TestIdleRequests(t *testing.T) {
+	testenv.Exhaustive(t)
 	simulate(t, func(t *testing.T, s *shard) {
 		nodes := s.startThree()
 		for i := range 3 {

@@ -44,7 +44,7 @@ func (s *shard) storeDay() {
 }
 
 func TestStartAfterADayOfSlowWrites(t *testing.T) {
-	testenv.Extended(t)
+	testenv.Exhaustive(t)
 	simulate(t, func(t *testing.T, s *shard) {
 		s.storeDay()
 		start := func(name string, l latency, limit time.Duration) {

@@ -18,6 +18,7 @@ import (
 )
 
 func TestRecoveryReadsTheSurvivorsDisk(t *testing.T) {
+	testenv.Exhaustive(t)
 	step := steps(t)
 	s3, program := stores.StartVersityGW(t), testenv.Redoubt(t)
 	a, b, c := newMachine(t, "a", program), newMachine(t, "b", program), newMachine(t, "c", program)
