@@ -121,6 +121,14 @@ func ParseFrame(b []byte) (f Frame, n int, _ error) {
 	return f, n, nil
 }
 
+// Missing returns how many more bytes are needed, at least, for a frame that ParseFrame has found incomplete.
+func Missing(b []byte) int {
+	if len(b) < frameHead {
+		return frameHead - len(b)
+	}
+	return frameHead + int(binary.BigEndian.Uint32(b[1:])) - len(b)
+}
+
 // Requests decodes the relay's frames. The zero value is at the start of a link.
 type Requests struct {
 	head     [frameHead + offsetSize]byte

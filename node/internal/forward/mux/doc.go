@@ -16,7 +16,8 @@
 // A sender needs credit, which the receiver returns as its application reads. So a link is always read, and a stream
 // that is not read delays no other. A stream's window is 64 KiB. While it is read quickly, it grows to at most 1 MiB,
 // from a budget of 64 MiB for the process. The application limits the number of streams. While several streams
-// receive data, the dialer keeps their windows to what the round-trip time needs, so that a large reply delays others little.
+// receive data, the dialer keeps their windows to what each reads in two round trips and 0.5 ms. So a large reply
+// delays others little, and no rate is imposed on it.
 //
 // Writes gather in the link's queue. Once that has 128 KiB, each stream may still have 4 KiB in it, so a small reply
 // never waits for room behind large ones.

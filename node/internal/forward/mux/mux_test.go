@@ -289,7 +289,7 @@ func TestWindowsShareOneBudget(t *testing.T) {
 			w.size = minWindow
 			for range 10 {
 				w.consume(w.size)
-				w.renew(maxWindow)
+				w.renew(0)
 			}
 			total += w.size - minWindow
 		}
@@ -302,7 +302,7 @@ func TestWindowsShareOneBudget(t *testing.T) {
 				w := &windows[i]
 				half := w.size / 2
 				w.consume(half)
-				if credit := w.renew(maxWindow); half+credit != w.size {
+				if credit := w.renew(0); half+credit != w.size {
 					t.Fatal("the sender's credit differs from the window")
 				}
 			}

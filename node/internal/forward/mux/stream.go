@@ -72,7 +72,7 @@ func (s *socket) ReadNow(b []byte) (int, error) {
 	}
 	n := copy(b, s.input.Next(len(b)))
 	if s.input.Len() == 0 {
-		if s.input.Cap() <= minWindow {
+		if s.input.Cap() <= 2*loopRead {
 			s.input.Reset()
 			inputs.Put(s.input)
 		}
@@ -81,7 +81,7 @@ func (s *socket) ReadNow(b []byte) (int, error) {
 	if !s.window.consume(n) {
 		return n, nil
 	}
-	if credit := s.window.renew(s.link.windowLimit()); credit > 0 && s.ended == nil {
+	if credit := s.window.renew(s.link.windowSpan()); credit > 0 && s.ended == nil {
 		s.link.send(frame{kind: kindCredit, stream: s.id, size: credit})
 	}
 	return n, nil

@@ -14,10 +14,10 @@ const (
 	windowBudget = 64 << 20
 	// quickRead is the time within which half of a window must be read for it to double. Otherwise it is halved.
 	quickRead = 50 * time.Millisecond
-	// sharedRate is the bytes per second that a stream's window allows while others receive data too, and for
-	// sharedFor after that. Whatever is in flight beyond it would only queue up in front of them.
-	sharedRate = 256 << 20
-	sharedFor  = time.Second
+	// sharedDelay is how much of a stream's data may queue up in front of others, as the time that it takes to read. It
+	// applies while others receive data too, and for sharedFor after that.
+	sharedDelay = 500 * time.Microsecond
+	sharedFor   = time.Second
 )
 
 // borrowed is the part of windowBudget that is in use.
@@ -28,6 +28,10 @@ type window struct {
 	size     int
 	read     int       // bytes for which no credit was returned yet
 	credited time.Time // when that was last done
+
+	// The period that ended then. Data comes in bursts, so one period alone does not show its rate.
+	lastRead  int
+	lastBegan time.Time
 }
 
 // consume notes that the application has read n bytes, and reports whether renew is due.
@@ -36,15 +40,19 @@ func (w *window) consume(n int) bool {
 	return w.read >= w.size/2
 }
 
-// renew adapts the window's size toward a limit, and returns the credit to send.
-func (w *window) renew(limit int) (credit int) {
+// renew adapts the window's size, and returns the credit to send. Unless span is 0, the size approaches what the
+// application reads in that time.
+func (w *window) renew(span time.Duration) (credit int) {
 	now, before := time.Now(), w.size
-	if now.Sub(w.credited) < quickRead && w.size <= limit {
-		w.resize(min(2*w.size, limit))
-	} else {
-		w.resize(max(w.size/2, minWindow))
+	size := min(2*w.size, maxWindow)
+	if now.Sub(w.credited) >= quickRead {
+		size = minWindow
+	} else if took := now.Sub(w.lastBegan); span > 0 && took > 0 {
+		size = int(min(float64(size), float64(w.lastRead+w.read)*span.Seconds()/took.Seconds()))
 	}
+	w.resize(max(size, w.size-w.size/2, minWindow)) // credit cannot be taken back
 	credit = w.read + w.size - before
+	w.lastRead, w.lastBegan = w.read, w.credited
 	w.read, w.credited = 0, now
 	return credit
 }
@@ -60,19 +68,16 @@ func (s *sharing) note(stream uint32) {
 	s.switched, s.stream = s.switched || s.stream != 0 && s.stream != stream, stream
 }
 
-// windowLimit returns the largest size for a window now, a power of two. l.mu is held.
-func (l *Link) windowLimit() int {
+// windowSpan returns the argument of renew. Credit returns half a window at a time, so it takes two round trips' worth
+// to keep the link busy. l.mu is held.
+func (l *Link) windowSpan() time.Duration {
 	if l.sharing.switched {
 		l.sharing.switched, l.sharing.at = false, time.Now()
 	}
 	if !l.prober.answers || time.Since(l.sharing.at) > sharedFor {
-		return maxWindow
+		return 0
 	}
-	limit := minWindow
-	for limit < maxWindow && float64(2*limit) <= sharedRate*l.prober.roundTrip.Seconds() {
-		limit *= 2
-	}
-	return limit
+	return 2*l.prober.roundTrip + sharedDelay
 }
 
 // resize does nothing if the budget is too small.

@@ -291,7 +291,16 @@ type dialed struct {
 
 // reach connects to the node that a client has come for, and returns no link if that is this one. resuming, unless
 // it is nil, completes each request.
-func (r *Relay) reach(ctx context.Context, find func(context.Context) (Target, error), c *Client, resuming func(*channel.Passed)) (dialed, error) {
+//
+// It works in a goroutine of its own. Dialing would double the caller's stack for as long as the client is connected.
+func (r *Relay) reach(ctx context.Context, find func(context.Context) (Target, error), c *Client, resuming func(*channel.Passed)) (link dialed, err error) {
+	var wg sync.WaitGroup
+	wg.Go(func() { link, err = r.dialUntilTaken(ctx, find, c, resuming) })
+	wg.Wait()
+	return link, err
+}
+
+func (r *Relay) dialUntilTaken(ctx context.Context, find func(context.Context) (Target, error), c *Client, resuming func(*channel.Passed)) (dialed, error) {
 	ctx, cancel := context.WithTimeout(ctx, Patience)
 	defer cancel()
 	var refusing Target

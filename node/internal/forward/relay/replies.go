@@ -14,6 +14,11 @@ func (s *resumable) readReplies(l *leg) error {
 	stopped := false
 	mustStop := func() bool { return l.state != nil && !stopped }
 	sink := func(b []byte) bool {
+		if len(l.partial) > 0 {
+			joined := frameBuffers.Get().(*[]byte)
+			defer frameBuffers.Put(joined)
+			b = l.join(joined, b)
+		}
 		if replies := s.receive(l, b); len(replies) > 0 {
 			if unwritten = s.client.offer(replies); len(unwritten) == 0 {
 				s.v.hears()
@@ -44,14 +49,21 @@ func (s *resumable) readReplies(l *leg) error {
 	return nil
 }
 
-// receive handles the frames that b completes, and returns their replies for the client. It overwrites b.
+// join returns the partial frame followed by b, in buf. While that frame is incomplete, it keeps b and returns nothing.
+func (l *leg) join(buf *[]byte, b []byte) []byte {
+	if channel.Missing(l.partial) > len(b) {
+		l.partial = append(l.partial, b...)
+		return nil
+	}
+	*buf = append(append((*buf)[:0], l.partial...), b...)
+	return *buf
+}
+
+// receive handles the complete frames at the start of b, keeps the rest, and returns their replies for the client. It
+// overwrites b.
 func (s *resumable) receive(l *leg, b []byte) (replies []byte) {
-	if len(l.partial) > 0 {
-		b = append(l.partial, b...)
-		if _, n, err := channel.ParseFrame(b); n == 0 && err == nil {
-			l.partial = b
-			return nil
-		}
+	if len(b) == 0 {
+		return nil
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -67,7 +79,9 @@ func (s *resumable) receive(l *leg, b []byte) (replies []byte) {
 		fresh, l.closing = s.handle(l, f)
 		replies, b = append(replies, fresh...), b[n:]
 	}
-	l.partial = append([]byte(nil), b...)
+	if l.partial = append(l.partial[:0], b...); len(b) == 0 {
+		l.partial = nil
+	}
 	s.charged = s.r.cfg.Resumptions.charge(&s.ledger, s.charged)
 	return replies
 }

@@ -192,6 +192,20 @@ func TestResumptionThroughRepeatedCrashes(t *testing.T) {
 	})
 }
 
+func TestFramesArriveInPiecesOfAnySize(t *testing.T) {
+	frames := unconfirmed("one ") + token("t") + unconfirmed("two ") + unconfirmed("three")
+	for size := 1; size <= len(frames); size++ {
+		s, l := &resumable{r: &Relay{cfg: Config{Resumptions: NewResumptions(nil)}}}, &leg{}
+		var got, joined []byte
+		for b := range slices.Chunk([]byte(frames), size) {
+			got = append(got, s.receive(l, l.join(&joined, b))...)
+		}
+		if string(got) != "one two three" || l.partial != nil || l.closing != "" {
+			t.Errorf("pieces of %d bytes: got %q, kept %q, closed for %q", size, got, l.partial, l.closing)
+		}
+	}
+}
+
 func TestConnectionsInDoubtAreClosed(t *testing.T) {
 	for why, cause := range map[resume.Reason]func(*testing.T, *scripted, *primaryLink){
 		resume.SessionState: func(t *testing.T, _ *scripted, l *primaryLink) {

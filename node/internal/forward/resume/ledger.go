@@ -13,9 +13,9 @@ type Ledger struct {
 	token  []byte  // in force at that point; nil: not resumable
 	pinned Reason  // why there is no token
 
-	requests window // from the client
-	replies  window // delivered to the client
-	sent     uint64 // end of the requests that any link was given
+	requests window  // from the client
+	replies  history // delivered to the client
+	sent     uint64  // end of the requests that any link was given
 	finished bool
 
 	// Of the current link.
@@ -93,12 +93,11 @@ func (l *Ledger) Confirm(in uint64, b []byte) ([]byte, Reason) {
 
 // compare checks the start of b against what an earlier link has delivered, and returns the rest.
 func (l *Ledger) compare(b []byte) ([]byte, Reason) {
-	delivered, ok := l.replies.from(l.heard)
-	if !ok {
+	if !l.replies.has(l.heard) {
 		return nil, TooLarge
 	}
-	n := min(len(b), len(delivered))
-	if !bytes.Equal(b[:n], delivered[:n]) && !broken.Is(broken.ReplyUncompared) {
+	n := min(len(b), int(l.replies.end-l.heard))
+	if !l.replies.equal(l.heard, b[:n]) && !broken.Is(broken.ReplyUncompared) {
 		return nil, ReplyChanged
 	}
 	l.heard += uint64(len(b))
@@ -127,7 +126,6 @@ func (l *Ledger) Movable() bool { return l.open && l.heard == l.replies.end }
 func (l *Ledger) Break() (Request, Reason) {
 	wasOpen := l.open
 	l.open, l.heard, l.staged = false, l.at.Out, nil
-	_, hasReplies := l.replies.from(l.at.Out)
 	_, hasRequests := l.requests.from(l.at.In)
 	switch {
 	case l.finished && wasOpen:
@@ -138,24 +136,25 @@ func (l *Ledger) Break() (Request, Reason) {
 		return Request{}, l.pinned
 	case l.token == nil:
 		return Request{}, SessionState
-	case !hasReplies || !hasRequests:
+	case !l.replies.has(l.at.Out) || !hasRequests:
 		return Request{}, TooLarge
 	}
 	return Request{Token: l.token, At: l.at, Sent: l.sent}, ""
 }
 
 // Kept is the number of unconfirmed bytes that the ledger holds.
-func (l *Ledger) Kept() int { return l.requests.len() + l.replies.len() }
+func (l *Ledger) Kept() int { return l.requests.len() + l.replies.size }
 
 // Memory is the size of the ledger's buffers.
 func (l *Ledger) Memory() int {
-	return cap(l.requests.buf) + cap(l.replies.buf) + cap(l.token) + cap(l.staged)
+	return cap(l.requests.buf) + l.replies.memory() + cap(l.token) + cap(l.staged)
 }
 
 // Forget drops the unconfirmed bytes, and the token too if more than limit bytes of memory would remain. The connection
 // is resumable again once the primary has confirmed those bytes, or replaced that token.
 func (l *Ledger) Forget(limit int) {
-	l.requests, l.replies = window{end: l.requests.end}, window{end: l.replies.end}
+	l.requests = window{end: l.requests.end}
+	l.replies.trim(l.replies.end)
 	if l.Memory() > limit {
 		l.Pin(TooLarge)
 	}

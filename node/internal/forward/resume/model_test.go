@@ -96,7 +96,10 @@ func (w world) clone() *world {
 	for _, l := range []*link{&w.link, &w.old} {
 		l.inbox, l.outbox = slices.Clone(l.inbox), slices.Clone(l.outbox)
 	}
-	w.ledger.requests.buf, w.ledger.replies.buf = slices.Clone(w.ledger.requests.buf), slices.Clone(w.ledger.replies.buf)
+	w.ledger.requests.buf, w.ledger.replies.blocks = slices.Clone(w.ledger.requests.buf), slices.Clone(w.ledger.replies.blocks)
+	for i, b := range w.ledger.replies.blocks {
+		w.ledger.replies.blocks[i] = slices.Clone(b)
+	}
 	return &w
 }
 

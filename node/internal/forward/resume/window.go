@@ -38,9 +38,3 @@ func (w *window) trim(offset uint64) {
 		w.dead = len(w.buf) - len(rest)
 	}
 }
-
-// skip extends the stream by n bytes, and keeps nothing.
-func (w *window) skip(n int) {
-	w.trim(w.end)
-	w.end += uint64(n)
-}

@@ -1,0 +1,48 @@
+package resume
+
+import (
+	"bytes"
+	"math/rand/v2"
+	"testing"
+)
+
+// Two histories exchange their blocks through the pool.
+func TestHistoryMatchesItsStream(t *testing.T) {
+	source := rand.NewChaCha8([32]byte{})
+	rng := rand.New(source)
+	var histories [2]history
+	var tails [2][]byte
+	for step := range 2000 {
+		h, tail := &histories[step%2], &tails[step%2]
+		n := []int{0, 1, blockSize, rng.IntN(100), rng.IntN(3 * blockSize)}[rng.IntN(5)]
+		switch op := rng.IntN(10); {
+		case op == 0:
+			h.skip(n)
+			*tail = nil
+		case op < 4:
+			*tail = (*tail)[min(n, len(*tail)):]
+			h.trim(h.end - uint64(len(*tail)))
+		default:
+			b := make([]byte, n)
+			source.Read(b)
+			h.add(b)
+			*tail = append(*tail, b...)
+		}
+		size := len(*tail)
+		start := h.end - uint64(size)
+		if !h.has(start) || h.has(start-1) || h.has(h.end+1) || !h.equal(start, *tail) {
+			t.Fatalf("step %d: it does not have exactly the last %d bytes", step, size)
+		}
+		if m := h.memory(); m < size || m > size+3*blockSize || size == 0 && m > 0 {
+			t.Fatalf("step %d: %d bytes take %d", step, size, m)
+		}
+		if size > 0 {
+			from := rng.IntN(size)
+			part := bytes.Clone((*tail)[from : from+1+rng.IntN(size-from)])
+			same := h.equal(start+uint64(from), part)
+			if part[rng.IntN(len(part))]++; !same || h.equal(start+uint64(from), part) {
+				t.Fatalf("step %d: a wrong comparison of %d bytes at %d", step, len(part), from)
+			}
+		}
+	}
+}
