@@ -18,7 +18,7 @@ import (
 
 const (
 	// relayMemory is what the Helm chart sets for a relay with 256 MiB.
-	relayMemory = "GOMEMLIMIT=230MiB"
+	relayMemory = "GOMEMLIMIT=179MiB"
 	// busyLoops is how many other processes compete for the core during the crash.
 	busyLoops = 2
 )

@@ -33,6 +33,8 @@ spec:
             httpGet: {path: /healthz, port: relay-metrics}
             periodSeconds: 1
             failureThreshold: 300
+          env:
+            - {name: GOMEMLIMIT, value: 179MiB} # 70 % of the memory limit
           resources:
             requests: {cpu: 100m, memory: 64Mi}
             limits: {memory: 256Mi}

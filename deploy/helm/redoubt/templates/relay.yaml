@@ -61,7 +61,8 @@ spec:
             - {name: tls, mountPath: /etc/redoubt/tls, readOnly: true}
             {{- end }}
           env:
-            - {name: GOMEMLIMIT, value: {{ include "redoubt.share" (list $r.memory 90) }}MiB}
+            # It does not count the program text or the sockets.
+            - {name: GOMEMLIMIT, value: {{ include "redoubt.share" (list $r.memory 70) }}MiB}
           args:
             - relay
             - --nodes={{ $nodes }}:{{ .Values.service.port }}
