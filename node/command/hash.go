@@ -62,12 +62,15 @@ func cmdHGet(c *Ctx) {
 	}
 }
 
-// fieldValue answers the value of a field that the command has met. h is the hash of its first argument, or nil.
-func (c *Ctx) fieldValue(h *keyspace.Hash, name []byte) {
+// fieldValue answers the value of a field that the command has met, and reports whether it exists. h is the hash of
+// its first argument, or nil.
+func (c *Ctx) fieldValue(h *keyspace.Hash, name []byte) bool {
 	from := len(c.Out.B)
-	if c.elementOrNull(c.live(h).Get(name)); c.Referrer != nil {
+	value, found := c.live(h).Get(name)
+	if c.elementOrNull(value, found); c.Referrer != nil {
 		c.refer(from, replyset.Source{Kind: replyset.Field, Key: c.Args[1], Field: name})
 	}
+	return found
 }
 
 func cmdHMGet(c *Ctx) {

@@ -145,8 +145,7 @@ func (e *fieldEdit) answerValues(c *Ctx, h *keyspace.Hash, names [][]byte) {
 	c.meet(h, names, 1)
 	c.Out.Array(len(names))
 	for _, name := range names {
-		value, found := c.live(h).Get(name)
-		if c.elementOrNull(value, found); found {
+		if c.fieldValue(h, name) {
 			e.apply(h, name)
 		}
 	}

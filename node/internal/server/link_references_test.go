@@ -58,7 +58,7 @@ var storedReplies = []string{
 	"MULTI;EXPIRE k 1000;GET k;APPEND k x;GET k;DEL k;EXEC", "MULTI;LPOP q;LPOP q;RPUSH q @7;RPOP q;EXEC",
 	"MULTI;HSET h e @8;HGETALL h;SELECT 4;SET k @9;GET k;SELECT 3;EXEC", "MULTI;GET k;EXEC;DEL k",
 	`GET k;EVAL "redis.call('get','k2') return redis.call('del','k')" 0`,
-	"HPEXPIRE h 100000 FIELDS 1 a;HGETALL h;INCR n",
+	"HPEXPIRE h 100000 FIELDS 1 a;HGETALL h;INCR n", "HGETEX h EX 1000 FIELDS 2 a b", "HGETEX h PXAT 1 FIELDS 1 a", "HGETDEL h FIELDS 5 a a b c d",
 }
 
 func TestStoredValuesAreLoggedByReference(t *testing.T) {
