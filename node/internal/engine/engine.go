@@ -320,16 +320,19 @@ func (e *Engine) Apply(entry *wal.Entry) error {
 	e.ks.SetTime(entry.Time)
 	if entry.Kind == wal.KindEffects {
 		e.slots = e.slots[:0]
-		e.recent.begin()
+		apply := func(unit []wal.Effect) error {
+			e.recent.begin()
+			defer e.recent.logged(entry.Seq)
+			return e.replayer.Apply(unit)
+		}
 		ownership, events, began := e.ks.Ownership(), e.ks.NotifyOverride(), time.Now()
-		if err := units.each(entry.Payload, e.replayer.Apply); err != nil {
+		if err := units.each(entry.Payload, apply); err != nil {
 			e.SumPoint.Tear()
 			Quarantine(e) // no client may see a part of the entry
 			return err
 		}
 		e.Replay.Add(time.Since(began))
 		e.Replay.Logged(entry.Seq)
-		e.recent.logged(entry.Seq)
 		e.scripts.cache.FollowFlush()
 		e.indexes.Update()
 		e.slotsChanged(ownership)

@@ -2,7 +2,10 @@ package engine
 
 import (
 	"encoding/json"
+	"fmt"
 	"testing"
+
+	"github.com/redoubtdb/redoubt/wal"
 )
 
 func TestRecentWritesAreExactOrInDoubt(t *testing.T) {
@@ -19,7 +22,7 @@ func TestRecentWritesAreExactOrInDoubt(t *testing.T) {
 	}
 	expect := func(what string, hash uint64, since LogPoint, want bool) {
 		t.Helper()
-		if got := w.unchanged([]uint64{1 << 60, hash}, since, tail); got != want {
+		if got := w.unchanged([]uint64{1 << 60, hash}, since, UnitPoint{}, tail); got != want {
 			t.Errorf("%s: unchanged is %v", what, got)
 		}
 	}
@@ -48,6 +51,38 @@ func TestRecentWritesAreExactOrInDoubt(t *testing.T) {
 		w.opened(LogPoint{3 + epoch, tail})
 	}
 	expect("a forgotten epoch", 0, w.point(15), false)
+}
+
+// An entry takes more units after a watch has begun.
+func TestCarriedWatchDividesAnEntry(t *testing.T) {
+	var payload []byte
+	for _, key := range []string{"k", "k", "x"} {
+		var u wal.Unit
+		u.Add(0, []byte("SET"), []byte(key), []byte("v"))
+		payload = u.AppendTo(payload)
+	}
+	for executed, holds := range map[string]bool{
+		`{}`:                           false,
+		`{"epoch":2,"seq":2,"unit":1}`: false,
+		`{"epoch":2,"seq":2,"unit":2}`: true,
+		`{"epoch":2,"seq":3,"unit":1}`: true,
+		`{"epoch":1,"seq":3,"unit":1}`: false, // those entries were lost
+	} {
+		e := New(Config{})
+		opened := e.Position().Next(wal.KindEpochOpened, 2, 1, []byte("next"))
+		for _, entry := range []*wal.Entry{opened, opened.Position().Next(wal.KindEffects, 2, 1, payload)} {
+			if err := e.Apply(entry); err != nil {
+				t.Fatal(err)
+			}
+		}
+		var c CarriedWatch
+		if err := json.Unmarshal(fmt.Appendf(nil, `{"executed":%s,"keys":[{"key":"aw=="}]}`, executed), &c); err != nil {
+			t.Fatal(err)
+		}
+		if got := e.NewSession(1, Peer{}, nil).continueWatch(&c); got != holds {
+			t.Errorf("after %s, the watch holds: %v", executed, got)
+		}
+	}
 }
 
 // Nodes of other versions send these.

@@ -15,8 +15,10 @@ const (
 // CarriedWatch is a WATCH that had not failed when Since was committed. Every change that could fail it is therefore
 // in a later entry. An entry that is only executed would not do: it may take more units, or be replaced in a failover.
 type CarriedWatch struct {
-	Since LogPoint     `json:"since"`
-	Keys  []CarriedKey `json:"keys"`
+	Since LogPoint `json:"since"`
+	// Executed is the primary's last unit at that time, if it was uncommitted. Nothing up to it has failed the watch.
+	Executed UnitPoint    `json:"executed,omitzero"`
+	Keys     []CarriedKey `json:"keys"`
 }
 
 // CarriedKey is a watched key, and what had expired of it when the watch began.
@@ -44,6 +46,9 @@ func (s *Session) carriedWatch() *CarriedWatch {
 		committed = e.term.Committed()
 	}
 	c := &CarriedWatch{Since: e.recent.point(committed)}
+	if last := e.recent.latest(); last.Seq > committed {
+		c.Executed = last
+	}
 	for _, w := range s.watching {
 		c.Keys = append(c.Keys, CarriedKey{DB: w.key.db, Key: []byte(w.key.key), Expired: w.expired, Due: w.due})
 	}
@@ -70,5 +75,5 @@ func (s *Session) continueWatch(c *CarriedWatch) bool {
 		}
 		hashes = append(hashes, e.recent.hashKey(k.DB, k.Key), hashDB(k.DB))
 	}
-	return e.recent.unchanged(hashes, c.Since, e.Executed())
+	return e.recent.unchanged(hashes, c.Since, c.Executed, e.Executed())
 }

@@ -69,6 +69,21 @@ func TestWatchOutlastsUncommittedEntries(t *testing.T) {
 	}
 }
 
+func TestWatchIgnoresAnUncommittedWriteBeforeIt(t *testing.T) {
+	for write, want := range map[string]string{"SET k 2": "+OK *-1", "SET x 2": "+OK *0"} {
+		s := leadLinks(t)
+		r := linkTo(s)
+		s.log.Hold()
+		r.send("SET k 1;WATCH k;SET y 1")
+		s.logged(2)
+		s.log.Release()
+		r.want(r.replies(), "+OK +OK +OK")
+		linkTo(s).ask(write)
+		r.resumeAt(s.promoteReplica())
+		r.want(r.ask("MULTI;EXEC"), want)
+	}
+}
+
 func TestRecordCarriesAWatch(t *testing.T) {
 	for write, want := range map[string]string{"SET k 1": "*-1", "SET x 1": "*0"} {
 		s := leadLinks(t)
