@@ -164,7 +164,7 @@ func (b builder) merge(ctx context.Context, st *replay, base *candidate, o order
 	}
 	m := merge.New(merge.Options{
 		State: st.ks, Table: table(), Dir: spoolsIn(ctx, b.dir), Budget: b.repo.o.MergeMemory, Base: described, Slots: o.slots,
-		Progress: b.meter.steps, Skip: o.skip,
+		Progress: b.meter.steps, Skip: o.skip, HasMemory: b.repo.memoryGuard(o.Shard),
 	})
 	defer m.Close()
 	if o.Head != nil {

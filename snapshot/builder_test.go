@@ -93,6 +93,22 @@ func TestFullDiskFallsBackToMemory(t *testing.T) {
 	}
 }
 
+func TestLinkedKeysTakeOnlyFreeMemory(t *testing.T) {
+	t.Parallel()
+	for _, free := range []int64{0, 1 << 30} {
+		w := newWorld(t)
+		w.repo.freeMemory = func() int64 { return free }
+		for i := range 30 {
+			w.write("0 SETRANGE tmp 500 x")
+			w.write(fmt.Sprint("0 RENAME tmp k", i))
+		}
+		got := w.create("s").Shards[0].Digest
+		if got != w.live.Digest().String() || strings.Contains(w.logged.String(), "memory is short") != (free == 0) {
+			t.Errorf("%d bytes free: digest %s, want %v; logged: %s", free, got, w.live.Digest(), w.logged)
+		}
+	}
+}
+
 // stalledHead answers no read until its context ends.
 type stalledHead struct{ Head }
 

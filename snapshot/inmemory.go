@@ -4,10 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
+	"runtime/debug"
 	"sync"
 	"time"
 
 	"github.com/redoubtdb/redoubt/internal/base/backoff"
+	"github.com/redoubtdb/redoubt/internal/base/memlimit"
 )
 
 // memoryCheckEvery is how often replayGuarded measures the free memory.
@@ -43,4 +46,24 @@ func (r *Repo) replayGuarded(ctx context.Context, src Source, upTo uint64, p *me
 		return nil, tooLarge
 	}
 	return st, err
+}
+
+// memoryGuard returns merge.Options.HasMemory. It also observes GOMEMLIMIT, because a merge may run inside a node.
+func (r *Repo) memoryGuard(shard int) func(int64) bool {
+	free := func() int64 { return min(r.freeMemory(), memlimit.Available()-memlimit.Private(os.Getpid())) }
+	warn := sync.OnceFunc(func() {
+		r.log.Warn("memory is short, so the merge may replay the log several times", "shard", shard)
+	})
+	var granted bool
+	return func(bytes int64) bool {
+		enough := free() >= bytes
+		if !enough && granted { // passes within the budget leave too little garbage to be worth a collection
+			debug.FreeOSMemory()
+			enough = free() >= bytes
+		}
+		if granted = granted || enough; !enough {
+			warn()
+		}
+		return enough
+	}
 }

@@ -46,7 +46,7 @@ type Options struct {
 	// Prefetch bounds the bytes of segments that are held while the log is replayed; default 64 MiB.
 	Prefetch int64
 	// MergeMemory bounds the bytes of keys and values that are in memory while a snapshot is built, in addition
-	// to the largest value; default 64 MiB.
+	// to the largest value; default 64 MiB. A merge takes more, if that is free, where it would otherwise repeat much work.
 	MergeMemory int64
 	// Sparing has no effect: every file is checked one key at a time.
 	Sparing bool

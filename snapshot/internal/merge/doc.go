@@ -9,9 +9,17 @@
 // a Grace hash join. The hash ignores the database, so MOVE stays within a partition. Every partition gets every flush
 // and SWAPDB, and these touch all keys of their databases.
 //
-// Keys that an effect such as RENAME links to other keys form one partition. If that exceeds the budget too, it is
-// replayed several times, each time for a range of hashes and the keys that those depend on (package logslice).
-// Only this step takes more than linear time. A value, with those that it was computed from, may exceed the budget.
+// Keys that effects such as RENAME link to each other form a group, which stays in one partition.
+//
+// # Cost
+//
+// A pass that outgrows the budget is abandoned, and its partition is divided. Abandoned passes add up to at most one
+// replay. Beyond that, and for a group that is too large, a pass exceeds the budget instead. Base decodes the touched
+// keys once more, so a merge does the work of at most three replays, apart from the repeated flushes and SWAPDBs.
+//
+// The exception is a group for which [Options.HasMemory] refuses. It is replayed several times, each time for a range of
+// hashes and the keys that those depend on (package logslice). A refusal never fails the merge: a value, with those
+// that it was computed from, may still exceed the budget.
 //
 // # Verification
 //

@@ -41,6 +41,7 @@ func encodeRecord(r record, tag uint64, global bool, seq uint64, f wal.Effect) r
 func (m *Merge) decoding(fn func(record, wal.Effect) error) func(record) error {
 	var args [][]byte
 	return func(r record) error {
+		m.work += int64(len(r))
 		rest := r[recordHeader:]
 		next := func() uint64 {
 			v, n := binary.Uvarint(rest)

@@ -24,6 +24,8 @@ type Options struct {
 	Dir   *spool.Dir
 	// Budget is how many bytes of keys and values may be in memory, in addition to the largest value.
 	Budget int64
+	// HasMemory reports whether so many more bytes are free. A pass that exceeds the budget keeps asking.
+	HasMemory func(bytes int64) bool
 	// Base describes the base, and is zero without one.
 	Base Description
 	// Slots restricts the result, unless it is nil.
@@ -49,7 +51,7 @@ type Merge struct {
 	state   *effects   // those on Options.State, and the global ones
 
 	names     nameFilter   // of the keys of all effects
-	linked    nameFilter   // of the keys of effects that have several
+	links     links        // between the keys of effects that have several
 	databases map[int]bool // in which every key is touched
 	all       bool         // every key is touched
 	opaque    bool         // the keys of some effect are unknown, so only a full replay is right
@@ -58,6 +60,8 @@ type Merge struct {
 	spared  map[uint64]*slot.Set // by the tag of a flush, if it spares any slots
 
 	passes, planned int
+	work            int64 // encoded bytes of the keys and effects that were decoded
+	largest         int64 // bytes of the largest touched value or effect
 
 	change logslice.Change
 	record record
@@ -68,7 +72,7 @@ type Merge struct {
 func New(o Options) *Merge {
 	m := &Merge{o: o, result: NewKeys(o.Dir), databases: map[int]bool{}, spared: map[uint64]*slot.Set{}}
 	m.touched, m.state = m.newPartition(), m.newEffects()
-	m.names.size, m.linked.size = min(o.Base.Keys, int(o.Budget/2)), int(o.Budget/16)
+	m.names.size, m.links = min(o.Base.Keys, int(o.Budget/2)), newLinks(o.Budget)
 	return m
 }
 
@@ -124,6 +128,7 @@ func (m *Merge) logEffect(seq uint64, f wal.Effect) error {
 		}
 	}
 	m.record = encodeRecord(m.record, tag, false, seq, f)
+	m.largest = max(m.largest, int64(len(m.record)))
 	return to.add(m.record)
 }
 
@@ -131,8 +136,7 @@ func (m *Merge) logEffect(seq uint64, f wal.Effect) error {
 func (m *Merge) link(first, other uint64) {
 	if other != first {
 		m.names.add(other)
-		m.linked.add(first)
-		m.linked.add(other)
+		m.links.join(first, other)
 	}
 }
 
@@ -163,10 +167,14 @@ func (m *Merge) Base(file *rdb.Reader) error {
 	if err != nil {
 		return err
 	}
-	before, err := summarize(m.touched.keys.sections(m.touched.keys.records), ignoreKey)
+	before, err := summarize(m.touched.keys.sections(m.touched.keys.records), func(_ int, ref keyspace.Ref) error {
+		m.largest = max(m.largest, ref.MemoryUsed())
+		return nil
+	})
 	if err != nil {
 		return err
 	}
+	m.work += m.touched.keys.records.Size()
 	want, touched, copied := m.o.Base, before.Total(), m.result.Total()
 	if keys, expires := touched.Keys+copied.Keys, touched.Expires+copied.Expires; keys != want.Keys || expires != want.Expires {
 		return fmt.Errorf("%w: it loads as %d keys (%d with an expiry), expected %d (%d)", ErrMismatch, keys, expires, want.Keys, want.Expires)
@@ -185,7 +193,7 @@ func (m *Merge) Finish(ctx context.Context) (*Keys, error) {
 		return nil, err
 	}
 	m.progress(0, 1)
-	if err := m.replay(ctx, m.touched, 0); err != nil {
+	if err := m.replay(ctx, m.touched, 0, 1); err != nil {
 		return nil, err
 	}
 	result := m.result

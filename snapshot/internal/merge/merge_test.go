@@ -33,7 +33,12 @@ type shard struct {
 	described Description
 	unit      wal.Unit
 	log       [][]byte
-	passes    int // of the last merge
+	hasMemory func(int64) bool // nil: always
+
+	// Of the last merge:
+	passes  int
+	replays float64 // its work, as a multiple of the touched keys and the log
+	grew    bool    // it asked to exceed the budget
 }
 
 func newShard(t *testing.T) *shard { return &shard{t: t, live: newKeyspace(t), now: 1e12} }
@@ -110,9 +115,14 @@ func (s *shard) merge(budget int64, slots *slot.Set) ([]byte, Description, error
 		}
 	}()
 	planned := 0
+	s.grew = false
 	m := New(Options{
 		State: state, Table: table, Dir: spool.NewDir(s.t.Context(), dir, 4000), Budget: budget, Base: s.described, Slots: slots,
 		Progress: func(done, total int) { s.passes, planned = done, total },
+		HasMemory: func(bytes int64) bool {
+			s.grew = true
+			return s.hasMemory == nil || s.hasMemory(bytes)
+		},
 	})
 	defer m.Close()
 	for i, payload := range s.log {
@@ -123,7 +133,9 @@ func (s *shard) merge(budget int64, slots *slot.Set) ([]byte, Description, error
 			return nil, Description{}, err
 		}
 	}
+	input := m.touched.size() + m.state.Size()
 	keys, err := m.Finish(s.t.Context())
+	s.replays = float64(m.work) / float64(input)
 	if err != nil {
 		return nil, Description{}, err
 	}
@@ -243,6 +255,8 @@ func TestMergeEqualsFullReplay(t *testing.T) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			r, s := rand.New(rand.NewPCG(seed, 0)), newShard(t)
 			g := histories.Generator{Rand: r, Keys: 1 + r.IntN(8), OneIn: 40 << r.IntN(5)}
+			memory := rand.New(rand.NewPCG(seed, 1))
+			s.hasMemory = func(int64) bool { return memory.Uint64N(3) < seed%4 } // from never to always
 			for _, steps := range []int{600, 20, 300, 0, 100} {
 				for range steps {
 					s.randomStep(g, seed%3 == 0)
@@ -271,6 +285,7 @@ func TestPassesFollowTheTouchedData(t *testing.T) {
 	} {
 		t.Run(history, func(t *testing.T) {
 			s := newShard(t)
+			s.hasMemory = func(int64) bool { return false }
 			for i := range keys {
 				s.run(0, "set", fmt.Sprint("old", i), noise(size))
 			}

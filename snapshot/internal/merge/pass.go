@@ -3,7 +3,6 @@ package merge
 import (
 	"context"
 	"errors"
-	"math"
 
 	"github.com/redoubtdb/redoubt/internal/slot"
 	"github.com/redoubtdb/redoubt/internal/storage/logslice"
@@ -22,23 +21,33 @@ type pass struct {
 	ks       *keyspace.Keyspace
 	replayer *command.Replayer
 	limit    int64 // the memory at which the keys are measured
+	peak     int64 // the most memory at any check
 	steps    int   // since the last check
+
+	abandonUntil int64 // the Merge.work up to which it ends rather than exceed the budget
+	askAt        int64 // the Merge.work at which it checks the free memory again; 0: it has been granted none
 }
 
-// newPass prepares one call of replayAll or replaySlice. Only a bounded pass observes the budget.
-func (m *Merge) newPass(ctx context.Context, bounded bool) *pass {
+// newPass prepares one call of replayAll or replaySlice. If the keys outgrow limit within the first waste bytes of work,
+// the pass ends. After that it ends only if memory is short.
+func (m *Merge) newPass(ctx context.Context, limit, waste int64) *pass {
 	ks := keyspace.New(*m.o.State.Config())
-	p := &pass{ctx: ctx, m: m, ks: ks, replayer: command.NewReplayer(m.o.Table, ks, nil), limit: math.MaxInt64}
-	if bounded {
-		p.limit = m.o.Budget
-	}
-	return p
+	return &pass{ctx: ctx, m: m, ks: ks, replayer: command.NewReplayer(m.o.Table, ks, nil), limit: limit, abandonUntil: m.work + waste}
+}
+
+// load counts each key with the average size.
+func (p *pass) load(keys *Keys, want func(db int, key []byte) bool) error {
+	size := keys.records.Size() / int64(max(keys.Total().Keys, 1))
+	return keys.load(p.ks, want, func() error {
+		p.m.work += size
+		return p.check()
+	})
 }
 
 // replayAll adds the outcome of a whole partition to the result.
 func (p *pass) replayAll(part *partition) error {
 	defer p.ks.Close()
-	if err := part.keys.load(p.ks, everyKey, p.check); err != nil {
+	if err := p.load(part.keys, everyKey); err != nil {
 		return err
 	}
 	err := part.effects.forward(p.m.decoding(func(r record, f wal.Effect) error {
@@ -83,7 +92,7 @@ func (p *pass) replaySlice(part *partition, keys hashRange) error {
 	if err != nil {
 		return err
 	}
-	if err := part.keys.load(p.ks, slice.Needed().Has, p.check); err != nil {
+	if err := p.load(part.keys, slice.Needed().Has); err != nil {
 		return err
 	}
 	err = part.effects.forward(p.m.decoding(func(_ record, f wal.Effect) error {
@@ -98,7 +107,8 @@ func (p *pass) replaySlice(part *partition, keys hashRange) error {
 	return p.emit(wants)
 }
 
-// check follows each key or effect. It returns errOverBudget if fewer keys would take much less memory.
+// check follows each key or effect. It returns errOverBudget if the pass may not grow, and fewer keys would take much
+// less memory.
 func (p *pass) check() error {
 	if p.steps++; p.steps < p.ks.NumDBs()/keyspace.DefaultDatabases { // MemoryUsed visits every database
 		return nil
@@ -107,7 +117,8 @@ func (p *pass) check() error {
 		return context.Cause(p.ctx)
 	}
 	used := p.ks.MemoryUsed()
-	if used <= p.limit {
+	p.peak = max(p.peak, used)
+	if used <= p.limit && (p.askAt == 0 || p.m.work < p.askAt) || p.grow(used) {
 		return nil
 	}
 	var all, largest int64
@@ -120,8 +131,21 @@ func (p *pass) check() error {
 	if all-largest > p.m.o.Budget/2 {
 		return errOverBudget
 	}
-	p.limit = used + p.m.o.Budget/2
+	p.limit, p.askAt = used+p.m.o.Budget/2, 0
 	return nil
+}
+
+// grow raises the limit by a step, if it is too late to abandon the pass and the memory is free.
+//
+// Running out of memory fails the merge, while a refusal only slows it. So there must be room for as much garbage as
+// data, and for the largest value to come next.
+func (p *pass) grow(used int64) bool {
+	step := max(p.m.o.Budget/2, used/16)
+	if p.m.work <= p.abandonUntil || !p.m.o.HasMemory(used+expansion*(step+p.m.largest)) {
+		return false
+	}
+	p.limit, p.askAt = used+step, p.m.work+step
+	return true
 }
 
 // emit adds keys to the result, and so completes the pass.
