@@ -18,7 +18,7 @@ type Arena struct {
 	dropped bool
 	// allocated and carved are the arena's part of those of the pool.
 	allocated, carved int64
-	// unused is the memory that empty runs take, in bytes.
+	// unused is the memory that empty runs could return to the system, in bytes.
 	unused int64
 	// unswept is the number of runs that Compact has yet to visit.
 	unswept int
@@ -92,12 +92,13 @@ func (a *Arena) begin(class uint8) *run {
 		g.at = len(a.regions)
 		a.regions = append(a.regions, g)
 		a.setRoomy(g)
-		a.unused += g.touched()
+		a.unused += g.allReturnable()
 	}
 	g := a.roomy[len(a.roomy)-1]
 	i := bits.TrailingZeros32(cmp.Or(g.empty&^g.trimmed, g.empty))
+	a.unused -= g.returnable(i)
+	a.pool.touched += g.touchPage(i)
 	r := g.begin(i, class)
-	a.unused -= int64(r.touched)
 	a.bins[class].vacant += capacity(i, class)
 	if g.empty == 0 {
 		a.unsetRoomy(g)
@@ -155,13 +156,13 @@ func (a *Arena) end(g *region, i int) {
 	carved := int64(r.fresh - head(i))
 	a.carved -= carved
 	a.pool.carved -= carved
-	a.unused += int64(r.touched)
 	a.bins[r.class].vacant -= capacity(i, r.class)
 	if r.linked {
 		a.unlink(r)
 	}
 	r.clear()
-	if g.empty |= 1 << i; g.empty == allEmpty {
+	g.empty |= 1 << i
+	if a.unused += g.returnable(i); g.empty == allEmpty {
 		a.leave(g)
 	} else if g.roomyAt < 0 {
 		a.setRoomy(g)
@@ -178,7 +179,7 @@ func (a *Arena) leave(g *region) {
 	a.regions[g.at].at = g.at
 	a.regions[last] = nil
 	a.regions = a.regions[:last]
-	a.unused -= g.touched()
+	a.unused -= g.allReturnable()
 	a.pool.retire(g)
 }
 

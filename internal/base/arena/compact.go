@@ -100,7 +100,7 @@ func (a *Arena) evacuate(g *region, i int, relocate Relocate, p *Progress) {
 func (a *Arena) trim(g *region) (bytes int64) {
 	var runs uint32
 	for i := range g.runs {
-		if r := &g.runs[i]; r.live == 0 && r.touched > 0 {
+		if r := &g.runs[i]; g.returnable(i) > 0 {
 			runs |= 1 << i
 			bytes += int64(r.touched)
 			r.touched = 0

@@ -32,9 +32,9 @@ func (m *model) checkCounts(a *Arena) {
 	var unused int64
 	for _, g := range a.regions {
 		for i, r := range g.runs {
-			if r.live == 0 {
+			if r.live == 0 && (pageSize < runSize || i > 1 && g.runs[i^1].live == 0) {
 				unused += int64(r.touched)
-			} else if !r.full() {
+			} else if r.live > 0 && !r.full() {
 				b := &bins[r.class]
 				*b = bin{a.bins[r.class].first, b.runs + 1, b.vacant + capacity(i, r.class) - int(r.live)}
 			}

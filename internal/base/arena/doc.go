@@ -21,7 +21,8 @@
 // A run serves one size until its last slot is freed. Arena.Compact moves the slots of sparse runs
 // into the vacant slots of others, and returns empty runs to the system. The owner finds and replaces the
 // references to each slot (Relocate). Every move fills a vacant slot, so the work is in proportion to the
-// memory gained, and not to the data.
+// memory gained, and not to the data. With pages of 64 KiB, two runs share a page, which returns only when
+// both are empty. Regions never get transparent huge pages.
 //
 // # Layout
 //

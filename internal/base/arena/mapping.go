@@ -60,8 +60,7 @@ func unmapRegion(base unsafe.Pointer) {
 
 // discard gives the whole pages between two offsets of a region back to the system.
 func discard(base unsafe.Pointer, from, to int) {
-	page := unix.Getpagesize()
-	if from, to = (from+page-1)/page*page, to/page*page; from >= to {
+	if from, to = (from+pageSize-1)/pageSize*pageSize, to/pageSize*pageSize; from >= to {
 		return
 	}
 	if err := unix.Madvise(unsafe.Slice((*byte)(base), regionSize)[from:to], adviceFree); err != nil {
@@ -74,6 +73,7 @@ func mmap(size uintptr) unsafe.Pointer {
 	if err != nil {
 		panic(fmt.Errorf("arena: map %d bytes: %w", size, err))
 	}
+	refuseHugePages(unsafe.Slice((*byte)(p), size))
 	return p
 }
 

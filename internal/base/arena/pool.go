@@ -27,7 +27,7 @@ func (p *Pool) NewArena() *Arena { return &Arena{pool: p, bins: &noRuns} }
 // Stats returns the present sizes.
 func (p *Pool) Stats() Stats {
 	n := int64(len(p.regions) - len(p.numbers))
-	return Stats{Allocated: p.allocated, Active: p.carved, Resident: p.touched + n*regionHead, Mapped: n * regionSize}
+	return Stats{Allocated: p.allocated, Active: p.carved, Resident: min(p.touched+n*regionHead, n*regionSize), Mapped: n * regionSize}
 }
 
 // Reclaim makes what was freed and dropped before usable again: nobody may hold a

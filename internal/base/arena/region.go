@@ -69,9 +69,6 @@ func (r *run) clear() {
 // begin makes run i of g one of slots of a class.
 func (g *region) begin(i int, class uint8) *run {
 	g.empty &^= 1 << i
-	if g.trimmed&(1<<i) != 0 {
-		g.setTrimmed(g.trimmed &^ (1 << i))
-	}
 	r := &g.runs[i]
 	r.class = class
 	if i == 0 {

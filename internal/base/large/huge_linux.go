@@ -1,6 +1,7 @@
 package large
 
 import (
+	"runtime"
 	"unsafe"
 
 	"golang.org/x/sys/unix"
@@ -16,5 +17,9 @@ func preferHuge(b []byte) {
 	skip := -uintptr(unsafe.Pointer(unsafe.SliceData(b))) % hugePage
 	if n := (uintptr(len(b)) - min(skip, uintptr(len(b)))) &^ (hugePage - 1); n > 0 {
 		_ = unix.Madvise(b[skip:skip+n], unix.MADV_HUGEPAGE)
+		// Once the runtime reuses the range for small objects, the kernel would fill the free pages between them.
+		runtime.AddCleanup(&b[0], func(start uintptr) {
+			_, _, _ = unix.Syscall(unix.SYS_MADVISE, start, n, unix.MADV_NOHUGEPAGE)
+		}, uintptr(unsafe.Pointer(&b[skip])))
 	}
 }
