@@ -125,6 +125,7 @@ type Config struct {
 	Metrics  prometheus.Registerer // default: not exported
 
 	// PaceCollector lets the node adjust the process's GOGC to its data and limits, unless the environment sets GOGC.
+	// The node then also defragments Go's heap and disables transparent huge pages.
 	// Set it for at most one node in a process.
 	PaceCollector bool
 

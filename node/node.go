@@ -143,7 +143,7 @@ func New(cfg Config) (*Node, error) {
 	n.snapshotter = n.newSnapshotter()
 	n.metrics = n.newMetrics()
 	n.settings = newSettings(&cfg, ln, n.engine, n.log)
-	n.defrag = newDefragmenter(n.engine, n.settings, cfg.ForceDefrag)
+	n.defrag = newDefragmenter(n.engine, n.settings, &cfg)
 	n.settings.primary = n.primaryAddress
 	n.settings.endpointChanged = n.reregister
 	if most := n.settings.ClientFiles; int64(cfg.MaxClients) > most {
@@ -249,6 +249,10 @@ func (n *Node) runDuties(ctx context.Context) error {
 	g.Go(func() error { return n.releaseMemory(gctx) })
 	g.Go(func() error { return n.engine.RunIndexes(gctx) })
 	if n.cfg.PaceCollector {
+		if err := memlimit.DisableHugePages(); err != nil {
+			n.log.Warn("cannot disable transparent huge pages, which can increase memory use", "err", err)
+		}
+		g.Go(func() error { n.defrag.RunCollections(gctx); return nil })
 		g.Go(func() error { memlimit.PaceCollector(gctx, n.settings.Engine.Memory.Load); return nil })
 	}
 	if n.cfg.ManagedParameters {

@@ -12,9 +12,10 @@ import (
 // releaseEvery is how often a node looks for memory to give back.
 const releaseEvery = 100 * time.Millisecond
 
-func newDefragmenter(e *engine.Engine, s *settings, forced bool) *defrag.Defragmenter {
+func newDefragmenter(e *engine.Engine, s *settings, cfg *Config) *defrag.Defragmenter {
 	return defrag.New(defrag.Env{
-		Lock: e, Keyspace: e.Keyspace, Frozen: func() bool { return e.Frozen() != nil }, Settings: &s.defrag, Forced: forced,
+		Lock: e, Keyspace: e.Keyspace, Frozen: func() bool { return e.Frozen() != nil }, Settings: &s.defrag,
+		Heap: cfg.PaceCollector, Forced: cfg.ForceDefrag,
 	})
 }
 

@@ -10,7 +10,7 @@ var compatibility = section{"Redis settings without effect", slices.Concat(
 		{Name: "active-defrag-max-scan-fields", Kind: Integer(1, maxLong), Default: "1000", Places: Runtime},
 		{Name: "active-expire-effort", Kind: Integer(1, 10), Default: "1", Places: Runtime},
 		{Name: "activerehashing", Kind: Switch, Default: "yes", Places: Runtime},
-		{Name: "disable-thp", Kind: Switch, Default: "no", Places: ConfigGet},
+		{Name: "disable-thp", Kind: Switch, Default: "yes", Places: ConfigGet},
 		{Name: "dynamic-hz", Kind: Switch, Default: "yes", Places: Runtime},
 		{Name: "hz", Kind: count.clamped(1, 500), Default: "10", Places: Runtime},
 		{Name: "jemalloc-bg-thread", Kind: Switch, Default: "yes", Places: Runtime},

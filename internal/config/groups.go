@@ -15,7 +15,7 @@ const (
 var families = map[string]string{
 	"tls-":           "TLS is controlled by the cluster's tls_enabled",
 	"lazyfree-lazy-": "memory is always freed in the background",
-	"active-defrag-": "defragmentation does not scan the fields of collections",
+	"active-defrag-": "defragmentation limits its steps by time",
 	"cluster-":       "cluster mode is configured on each node",
 	"min-replicas-":  alwaysSynced,
 	"min-slaves-":    alwaysSynced,

@@ -4,6 +4,7 @@ import (
 	"unsafe"
 
 	"github.com/redoubtdb/redoubt/internal/base/arena"
+	"github.com/redoubtdb/redoubt/internal/base/heapmove"
 )
 
 // Recoverable is about how many bytes of the arenas defragmentation would free.
@@ -40,7 +41,8 @@ func (s *ArenaSweep) Step(ks *Keyspace, p *arena.Progress) (more bool) {
 	return true
 }
 
-// MoveAllRecords moves everything that defragmentation may move, under the rules of ArenaSweep.Step. It is for tests.
+// MoveAllRecords moves everything that defragmentation may move, under the rules of ArenaSweep.Step and
+// DefragmentHeap. It is for tests.
 func (ks *Keyspace) MoveAllRecords() (p arena.Progress) {
 	if !ks.movable() {
 		return p
@@ -50,6 +52,9 @@ func (ks *Keyspace) MoveAllRecords() (p arena.Progress) {
 		db.arena.MoveAll(db.relocateRecord, &p)
 		db.chains.MoveAll(db.relocateBucket, &p)
 	}
+	m := heapmove.Forced()
+	ks.DefragmentHeap(m, heapmove.Unbounded)
+	p.Moved += m.Moved()
 	return p
 }
 

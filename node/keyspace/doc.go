@@ -50,7 +50,11 @@
 // Under the race detector, Reclaim overwrites what it frees, so that tests fail on a stale reference.
 //
 // Defragmentation (ArenaSweep) moves live records between units too. So only the tables of keys and expiries
-// may refer to a record in an arena for longer than a unit. Everything else keeps a copy of the key, or a box.
+// may refer to a record in an arena for longer than a unit. Everything else keeps a copy of the key.
+//
+// DefragmentHeap does the same for boxes and all their parts, by walking the pins. Only search indexes and checksums
+// keep a box across units. The former hear of each move (Keyspace.Defragmented), and a value stays in place
+// while one of the latter reads it.
 //
 // # Undo
 //

@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 
 	"github.com/redoubtdb/redoubt/internal/base/arena"
+	"github.com/redoubtdb/redoubt/internal/base/heapmove"
 	"github.com/redoubtdb/redoubt/node/library"
 )
 
@@ -149,6 +150,9 @@ type Keyspace struct {
 	Added func(db int, key []byte)
 	// BeforeChange, if set, hears WillChange. A running search uses it to keep the value that it has seen.
 	BeforeChange func(key []byte, o Object)
+	// Defragmented, if set, hears of each Object that DefragmentHeap has visited. A caller of Ref.Keep must replace old
+	// by moved. They are the same while BeforeChange is set.
+	Defragmented func(m *heapmove.Mover, db int, key string, old, moved Object)
 }
 
 // New returns an empty Keyspace. Zero fields of cfg take their defaults, but for those of LFU.

@@ -3,6 +3,7 @@ package keyspace
 import (
 	"unsafe"
 
+	"github.com/redoubtdb/redoubt/internal/base/heapmove"
 	"github.com/redoubtdb/redoubt/internal/base/large"
 )
 
@@ -25,6 +26,8 @@ type Object interface {
 	reckon()
 	// clone is a deep copy that is in no database, with no key and no expiry.
 	clone(home *account) Object
+	// defragment is the walk of package heapmove over everything but the box.
+	defragment(m *heapmove.Mover)
 	// content digests the logical value, whatever its encoding.
 	content(d *digester) [digestSize]byte
 	// redisContent mixes the value into d as DEBUG DIGEST does.

@@ -7,7 +7,7 @@
 //
 // A new type needs changes in:
 //
-//   - node/keyspace: the value, its encoding name, memory accounting, both digests and the checksum;
+//   - node/keyspace: the value, its encoding name, memory accounting, defragmentation, both digests and the checksum;
 //   - node/command: rows and handlers;
 //   - snapshot/rdb: the reader, the writer and DUMP;
 //   - this package: a row;

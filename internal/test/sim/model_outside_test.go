@@ -43,7 +43,7 @@ var stateOutsideKeys = map[string]struct {
 }
 
 // otherKeyspaceFields hold keys, or what each node derives for itself.
-var otherKeyspaceFields = strings.Fields("cfg dbs detached bySlot exempt pool seconds minutes indexes.version indexMemory readers Added BeforeChange " +
+var otherKeyspaceFields = strings.Fields("cfg dbs detached bySlot exempt pool seconds minutes indexes.version indexMemory readers Added Defragmented BeforeChange " +
 	"handles walks recording undo indexes.onUndo")
 
 func TestStateOutsideKeysIsListed(t *testing.T) {

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/redoubtdb/redoubt/internal/base/heapmove"
 	"github.com/redoubtdb/redoubt/internal/storage/level"
 	"github.com/redoubtdb/redoubt/node/command/commandtest"
 	"github.com/redoubtdb/redoubt/node/internal/engine"
@@ -26,6 +27,7 @@ type client struct {
 	e     *engine.Engine
 	s     *engine.Session
 	woken chan struct{}
+	mover *heapmove.Mover // moves some values after each request
 }
 
 func (c *client) Sleep(time.Time)         {}
@@ -34,7 +36,7 @@ func (c *client) Buffers() engine.Buffers { return engine.Buffers{} }
 func (c *client) Gone() bool              { return false }
 
 func connect(t *testing.T, e *engine.Engine) *client {
-	c := &client{t: t, e: e, woken: make(chan struct{}, 1)}
+	c := &client{t: t, e: e, woken: make(chan struct{}, 1), mover: heapmove.Forced()}
 	c.s = e.NewSession(1, engine.Peer{}, c)
 	return c
 }
@@ -121,6 +123,7 @@ func (c *client) run(args ...string) outcome {
 	c.t.Helper()
 	c.e.Lock()
 	finish := c.start(args...)
+	c.e.Keyspace().DefragmentHeap(c.mover, 100)
 	c.e.Unlock()
 	return finish()
 }

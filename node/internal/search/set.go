@@ -60,7 +60,7 @@ func (s *Set) Attach(ks *keyspace.Keyspace) {
 	for _, d := range s.indexes {
 		s.discard(d)
 	}
-	s.ks, s.indexes = ks, nil
+	s.ks, s.indexes, ks.Defragmented = ks, nil, s.defragmented
 	s.follow()
 }
 

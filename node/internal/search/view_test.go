@@ -9,6 +9,7 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/redoubtdb/redoubt/internal/base/heapmove"
 	"github.com/redoubtdb/redoubt/internal/storage/level"
 	"github.com/redoubtdb/redoubt/node/command"
 	"github.com/redoubtdb/redoubt/node/internal/search"
@@ -22,8 +23,9 @@ import (
 type shard struct {
 	search.Set
 	sync.Mutex
-	t  *testing.T
-	ks *keyspace.Keyspace
+	t     *testing.T
+	ks    *keyspace.Keyspace
+	mover *heapmove.Mover // moves some values after each command
 }
 
 var dataCommands = command.NewTable(command.Data())
@@ -31,7 +33,7 @@ var dataCommands = command.NewTable(command.Data())
 func (*shard) Event(command.EventClass, string, int, []byte) {}
 
 func newShard(t *testing.T, definition []string) *shard {
-	s, ks := &shard{t: t}, keyspace.New(keyspace.Config{InlineCollections: true})
+	s, ks := &shard{t: t, mover: heapmove.Forced()}, keyspace.New(keyspace.Config{InlineCollections: true})
 	ks.Indexes().Put(&keyspace.IndexDefinition{Name: "i", Args: definition})
 	s.Attach(ks)
 	s.ks = ks
@@ -50,7 +52,9 @@ func (s *shard) apply(args ...string) {
 	if x.Cmd.Handler(x); x.Out.B[0] == '-' {
 		s.t.Fatalf("%q: %s", args, x.Out.B)
 	}
-	s.Update()
+	if s.Update(); s.mover != nil {
+		s.ks.DefragmentHeap(s.mover, 200)
+	}
 }
 
 func (s *shard) open(now int64) *search.View {

@@ -2,6 +2,9 @@
 //
 // Records move only under the engine's lock, between units, for about a millisecond at a time. A move is
 // invisible to clients and is not logged, so primaries and replicas each decide for themselves.
+//
+// The arenas and Go's heap have the same settings, and share the time that those allow. The heap also needs garbage
+// collections, which run without the lock: one to find the vacant slots, and one after each pass (package heapmove).
 package defrag
 
 import (
@@ -14,7 +17,7 @@ import (
 	"github.com/redoubtdb/redoubt/node/keyspace"
 )
 
-// stepTime is how long a step holds the engine's lock.
+// stepTime is how long a step holds the engine's lock for the arenas, and for the heap.
 const stepTime = time.Millisecond
 
 // Env is what a Defragmenter needs of its node. The functions are called with Lock held.
@@ -25,6 +28,8 @@ type Env struct {
 	// Frozen reports whether a client is reading all data, and so keeps references to records between units.
 	Frozen   func() bool
 	Settings *Settings
+	// Heap includes Go's heap, and needs RunCollections. Set it for at most one node in a process.
+	Heap bool
 	// Forced makes each call of Work move every record. It is for tests.
 	Forced bool
 }
@@ -34,7 +39,12 @@ type Defragmenter struct {
 	env     Env
 	purging atomic.Bool
 	sweep   keyspace.ArenaSweep
-	gained  bool // the sweep has moved or recovered something
+	gained  bool  // the sweep has moved or recovered something
+	effort  int64 // of the sweep
+
+	heap        heapState
+	purgingHeap atomic.Bool
+	collect     chan struct{}
 
 	mu    sync.Mutex
 	stats Stats
@@ -51,33 +61,42 @@ type Stats struct {
 }
 
 // New returns a Defragmenter, which does nothing outside of Work.
-func New(env Env) *Defragmenter { return &Defragmenter{env: env} }
+func New(env Env) *Defragmenter { return &Defragmenter{env: env, collect: make(chan struct{}, 1)} }
 
 // Purge makes Work recover nearly all that it can, even if defragmentation is disabled.
-func (d *Defragmenter) Purge() { d.purging.Store(true) }
+func (d *Defragmenter) Purge() {
+	d.purging.Store(true)
+	d.purgingHeap.Store(true)
+}
 
 // Work alternates steps and pauses for about the given time. It returns at once if there is too little to gain.
 func (d *Defragmenter) Work(ctx context.Context, period time.Duration) {
 	for began := time.Now(); time.Since(began) < period; {
-		effort := time.Duration(d.step())
-		if effort == 0 {
+		pause := d.step()
+		if pause == 0 {
 			return
 		}
 		select {
-		case <-time.After(stepTime * (100 - effort) / effort):
+		case <-time.After(pause):
 		case <-ctx.Done():
 			return
 		}
 	}
 }
 
-// step does the work of one hold of the lock, and returns the effort with which to continue.
-func (d *Defragmenter) step() (effort int64) {
+// pauseAfter returns the pause with which some work takes a percentage of the time.
+func pauseAfter(work time.Duration, effort int64) time.Duration {
+	return work * time.Duration(100-effort) / time.Duration(effort)
+}
+
+// step does the work of one hold of the lock, and returns the pause before the next one, or 0 if none is due.
+func (d *Defragmenter) step() (pause time.Duration) {
 	d.env.Lock.Lock()
 	defer d.env.Lock.Unlock()
 	ks := d.env.Keyspace()
 	ks.Reclaim()
 	var p arena.Progress
+	var effort int64
 	recoverable := ks.Recoverable()
 	switch {
 	case d.env.Frozen():
@@ -88,13 +107,22 @@ func (d *Defragmenter) step() (effort int64) {
 		if d.purging.Load() {
 			settings = settings.purging()
 		}
-		if effort = settings.effort(recoverable, ks.ArenaStats().Allocated, d.Stats().Effort); effort == 0 || !d.compact(ks, &p) {
-			effort = 0
+		var work time.Duration
+		if d.effort = settings.effort(recoverable, ks.ArenaStats().Allocated, d.effort); d.effort > 0 && d.compact(ks, &p) {
+			work += stepTime
+		} else {
+			d.effort = 0
 			d.purging.Store(false)
 		}
+		if d.env.Heap && d.stepHeap(ks, &p) && d.heap.effort > 0 {
+			work += stepTime
+		}
+		if effort = max(d.effort, d.heap.effort); work > 0 {
+			pause = pauseAfter(work, effort)
+		}
 	}
-	d.record(p, recoverable, effort)
-	return effort
+	d.record(p, recoverable+d.heap.recoverable, effort)
+	return pause
 }
 
 // compact continues the sweep for stepTime. It returns false after a whole sweep that gained nothing.

@@ -86,8 +86,8 @@ func New(r prometheus.Registerer, cfg Config, env Env) *Metrics {
 	read.flag("scrub_overdue", "1 if no scrub has finished for two intervals and an hour; 0 on a replica.", func() bool { return env.Scrub().Overdue })
 	read.flag("etcd_members_differ", "1 if etcd's members had different data when this primary last compared them.", env.EtcdDiffers)
 	gauge("arena_mapped_bytes", "Memory for short strings and small collections, outside of Go's heap.", func() float64 { return float64(arena.Mapped()) })
-	gauge("defrag_recoverable_bytes", "Memory outside of Go's heap that defragmentation could free.", func() float64 { return float64(env.Defrag().Recoverable) })
-	counter("defrag_recovered_bytes_total", "Memory outside of Go's heap that defragmentation has freed.", func() uint64 { return uint64(env.Defrag().Recovered) })
+	gauge("defrag_recoverable_bytes", "Memory that defragmentation could free.", func() float64 { return float64(env.Defrag().Recoverable) })
+	counter("defrag_recovered_bytes_total", "Memory that defragmentation has freed.", func() uint64 { return uint64(env.Defrag().Recovered) })
 	counter("tls_handshake_failures_total", "Failed TLS handshakes with clients.", env.TLSFailures)
 	if cfg.TLS {
 		gauge("tls_certificate_not_after_seconds", "When the certificate shown to clients expires, in Unix time.", func() float64 { return float64(env.CertificateExpiry().Unix()) })

@@ -15,7 +15,7 @@ import (
 type Doc struct {
 	Key string
 
-	object   keyspace.Object // nil: it has changed, see ErrChanged. The engine's lock guards it; all else is immutable
+	object   keyspace.Object // nil: it has changed, see ErrChanged. The engine's lock guards it and readings; all else is immutable while a view is open
 	values   []value         // by field
 	readings *reading
 	expires  int64 // 0: never
