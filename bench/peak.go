@@ -151,15 +151,18 @@ func (b *bencher) peakWhileRewriting(ctx context.Context, s *server, k rewritten
 }
 
 // peakResidentMiB is the kernel's high-water mark of a process's resident memory, which includes its program text.
-func peakResidentMiB(pid int) (float64, error) {
+func peakResidentMiB(pid int) (float64, error) { return statusMiB(pid, "VmHWM") }
+
+// statusMiB reads a size from the status of a process.
+func statusMiB(pid int, name string) (float64, error) {
 	status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))
 	if err != nil {
 		return 0, err
 	}
 	var kib float64
-	_, field, _ := strings.Cut(string(status), "VmHWM:")
+	_, field, _ := strings.Cut(string(status), name+":")
 	if _, err := fmt.Sscan(field, &kib); err != nil {
-		return 0, fmt.Errorf("peak memory of process %d: %w", pid, err)
+		return 0, fmt.Errorf("%s of process %d: %w", name, pid, err)
 	}
 	return kib / 1024, nil
 }

@@ -3,8 +3,11 @@ package main
 import (
 	"io"
 	"regexp"
+	"strconv"
 	"strings"
 	"testing"
+
+	"github.com/redoubtdb/redoubt/internal/test/testenv"
 )
 
 func reportOf(t *testing.T, args ...string) string {
@@ -31,5 +34,27 @@ func TestChurn(t *testing.T) {
 	report := reportOf(t, "-churn", "1ms", "-scale", "0.004")
 	if !regexp.MustCompile(`\n\| strings of 100000 bytes (\| \d+ ){5}\| [1-9]\d* \|`).MatchString(report) {
 		t.Errorf("the last phase is missing or has evicted nothing:\n%s", report)
+	}
+}
+
+func TestFragmentation(t *testing.T) {
+	report := reportOf(t, "-fragmentation", "large hashes", "-scale", "0.01")
+	if rows := regexp.MustCompile(`\n\| 50 large hashes \|[^|]*(\| [1-9]\d* ){2}\|`).FindAllString(report, -1); len(rows) != 2 {
+		t.Errorf("want two complete rows in\n%s", report)
+	}
+}
+
+func TestNodeStaysWithinTheSizingRule(t *testing.T) {
+	testenv.Exhaustive(t)
+	const allowed = 529
+	report := reportOf(t, "-fragmentation", "hashes", "-node-flags", "--lease-ttl=30s")
+	rows := regexp.MustCompile(redoubtOne+` \| \d+ \| (\d+) \|`).FindAllStringSubmatch(report, -1)
+	if len(rows) != 3 {
+		t.Fatalf("want three rows of a node in\n%s", report)
+	}
+	for _, row := range rows {
+		if peak, _ := strconv.Atoi(row[1]); peak > allowed {
+			t.Errorf("a peak of %d MiB in\n%s", peak, report)
+		}
 	}
 }

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"bytes"
 	"context"
 	"net"
 	"sync"
@@ -69,4 +70,10 @@ func pourOne(ctx context.Context, addr string, n int, next *atomic.Int64, comman
 		}
 	}
 	return nil
+}
+
+// splitCommand splits a command at its spaces.
+func splitCommand(line []byte) (name string, args [][]byte) {
+	words := bytes.Split(line, []byte(" "))
+	return string(words[0]), words[1:]
 }
