@@ -86,7 +86,7 @@ type config struct {
 	redoubt      string
 	dir          string
 
-	fragmentation *regexp.Regexp // selects its rows; nil: none
+	fragmentation, collections *regexp.Regexp // select their rows; nil: none
 }
 
 const (
@@ -156,7 +156,11 @@ func parseFlags(args []string, usage io.Writer) (config, error) {
 		c.fragmentation, err = regexp.Compile("(?i)" + s)
 		return err
 	})
-	f.Float64Var(&c.scale, "scale", 1, "multiplies the amount of data for -peak, -fragmentation and -churn")
+	f.Func("collections", "measure the memory of the large collections that match this `regexp` (. for all), in place of speed", func(s string) (err error) {
+		c.collections, err = regexp.Compile("(?i)" + s)
+		return err
+	})
+	f.Float64Var(&c.scale, "scale", 1, "multiplies the amount of data for -peak, -fragmentation, -collections and -churn")
 	f.DurationVar(&c.churn, "churn", 0, "measure the memory of a node at maxmemory while the types and sizes of its values change for so long (20m), in place of speed")
 	f.BoolVar(&c.json, "json", false, "compare JSON.GET with HGET, and the memory of documents with that of hashes, in place of the other commands")
 	f.IntVar(&c.vectors, "vectors", 0, "compare vector search over so many vectors (100000) with hnswlib and faiss, in place of speed")
@@ -232,7 +236,7 @@ func run(ctx context.Context, c config, out, progress io.Writer) error {
 		b.referee.left = c.repeat
 		writeHeader(ctx, out, b)
 		defer b.referee.write(out)
-		if c.memory || c.encrypted || c.fresh || c.scripts || c.sweep != nil || c.peak != nil || c.fragmentation != nil || c.churn > 0 || c.json || c.gcKeys+c.gcHashes+c.loadKeys+c.idle+c.vectors+c.verifyMB+len(c.starts)+len(c.snapshots)+len(c.search) > 0 || c.sustain > 0 {
+		if c.memory || c.encrypted || c.fresh || c.scripts || c.sweep != nil || c.peak != nil || c.collections != nil || c.fragmentation != nil || c.churn > 0 || c.json || c.gcKeys+c.gcHashes+c.loadKeys+c.idle+c.vectors+c.verifyMB+len(c.starts)+len(c.snapshots)+len(c.search) > 0 || c.sustain > 0 {
 			return b.runData(ctx, h, c, out)
 		}
 		if slices.Contains(c.ops, opZones) && !c.redisOnly {
@@ -352,6 +356,11 @@ func (b *bencher) runData(ctx context.Context, h *testenv.Program, c config, out
 	}
 	if c.fragmentation != nil {
 		if err := b.runFragmentation(ctx, h, c, out); err != nil {
+			return err
+		}
+	}
+	if c.collections != nil {
+		if err := b.runCollections(ctx, h, c, out); err != nil {
 			return err
 		}
 	}

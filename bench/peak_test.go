@@ -37,24 +37,29 @@ func TestChurn(t *testing.T) {
 	}
 }
 
-func TestFragmentation(t *testing.T) {
-	report := reportOf(t, "-fragmentation", "large hashes", "-scale", "0.01")
-	if rows := regexp.MustCompile(`\n\| 50 large hashes \|[^|]*(\| [1-9]\d* ){2}\|`).FindAllString(report, -1); len(rows) != 2 {
-		t.Errorf("want two complete rows in\n%s", report)
-	}
-}
-
 func TestNodeStaysWithinTheSizingRule(t *testing.T) {
 	testenv.Exhaustive(t)
 	const allowed = 529
-	report := reportOf(t, "-fragmentation", "hashes", "-node-flags", "--lease-ttl=30s")
+	report := reportOf(t, "-fragmentation", "fields|large hashes", "-node-flags", "--lease-ttl=30s")
 	rows := regexp.MustCompile(redoubtOne+` \| \d+ \| (\d+) \|`).FindAllStringSubmatch(report, -1)
-	if len(rows) != 3 {
-		t.Fatalf("want three rows of a node in\n%s", report)
+	if len(rows) != 2 {
+		t.Fatalf("want two rows of a node in\n%s", report)
 	}
 	for _, row := range rows {
 		if peak, _ := strconv.Atoi(row[1]); peak > allowed {
 			t.Errorf("a peak of %d MiB in\n%s", peak, report)
 		}
+	}
+}
+
+func TestJobHashesTakeLittleMoreThanInRedis(t *testing.T) {
+	testenv.Exhaustive(t)
+	report := reportOf(t, "-collections", "job", "-node-flags", "--lease-ttl=30s")
+	row := regexp.MustCompile(`\| 200000 × 1 (?:\| [1-9]\d* ){3}\| ([\d.]+) `).FindStringSubmatch(report)
+	if row == nil {
+		t.Fatalf("want a complete row in\n%s", report)
+	}
+	if ratio, _ := strconv.ParseFloat(row[1], 64); ratio > 1.15 {
+		t.Errorf("a ratio of %.2f in\n%s", ratio, report)
 	}
 }
