@@ -84,7 +84,7 @@
 // the new size has the same allocation class. Records are in their database's arena, where they cost the
 // garbage collector nothing, and a flush drops the whole arena. Fields and members of large collections have
 // the same layout without usage, but are on Go's heap: deleting a collection must take constant time, and an
-// arena would have to free each element.
+// arena would have to free each element. An element without a value or an expiry ends with its key.
 //
 // Longer strings, strings whose keys are too long for the arena's classes, and all other values are boxes: Go
 // structs that begin with the same flags byte and usage, followed by key, expiry and type. A table slot

@@ -239,3 +239,34 @@ func TestEmptyValuesStayInside(t *testing.T) {
 		}
 	}
 }
+
+func TestBytesPerElement(t *testing.T) {
+	ks := New(Config{})
+	for o, c := range map[Object]struct{ elements, most int }{ks.NewSet(): {50_000, 34}, ks.NewZSet(): {200, 77}} {
+		for i := range c.elements {
+			addElement(o, fmt.Appendf(nil, "%014d", i))
+		}
+		if got := int(o.MemoryUsed()) / c.elements; got > c.most {
+			t.Errorf("a %v of %d elements takes %d bytes for each, want at most %d", o.Type(), c.elements, got, c.most)
+		}
+	}
+}
+
+func TestEmptyFieldGetsAValueAndLosesIt(t *testing.T) {
+	ks := New(Config{HashMaxListpackEntries: -1})
+	h, _ := ks.DB(0).HashForWrite([]byte("h"))
+	for n := range 140 {
+		field := make([]byte, n)
+		for _, value := range []string{"", "", "v", "", "a longer value", ""} {
+			h.Set(field, []byte(value))
+			ks.Undo().Begin()
+			h.SetExpire(field, 1)
+			h.Set(field, []byte("x"))
+			ks.Undo().Rollback()
+			if got, ok := h.Get(field); !ok || string(got) != value || h.ExpireAt(field) != NoExpire {
+				t.Fatalf("a field of %d bytes has %q, want %q", n, got, value)
+			}
+			checkKeyspace(t, ks)
+		}
+	}
+}

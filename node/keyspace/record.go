@@ -43,6 +43,8 @@ const (
 
 	// flagCollection marks an inline record whose value is a collection (inline.go). Only boxes can be twins.
 	flagCollection = flagTwin
+	// flagBare marks an inline record that ends with its key, such as a member of a set. Its value is empty.
+	flagBare = flagReading
 )
 
 // usageSize is the number of bytes that the usage of a key takes in an inline record.
@@ -205,7 +207,9 @@ func (h *header) keyEnd() int {
 
 // inlineValue is the place of an inline record's value.
 func (h *header) inlineValue() (off, n int) {
-	n, off = h.lenAt(h.keyEnd())
+	if off = h.keyEnd(); h.flags&flagBare == 0 {
+		n, off = h.lenAt(off)
+	}
 	return off, n
 }
 
@@ -283,6 +287,12 @@ func newInline(flags uint8, key []byte, n int, at int64) *header {
 	h.flags = flags & flagUsage
 	h.write(flags, key, n, at)
 	return h
+}
+
+// newBare makes an inline record in Go's heap with an empty value and no expiry.
+func newBare(key []byte) *header {
+	b := append(make([]byte, 0, allocSize(1+uvarintLen(len(key))+len(key))), flagBare)
+	return inlineAt(append(binary.AppendUvarint(b, uint64(len(key))), key...))
 }
 
 // inlineFits reports whether a string of n bytes is in an inline record, in an arena if

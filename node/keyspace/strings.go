@@ -139,6 +139,9 @@ func newExpiringField(home *account, field, val []byte, at int64) *header {
 	if len(val) > inlineMax || len(field) >= large.From {
 		return boxString(home, 0, field, val, at)
 	}
+	if len(val) == 0 && at == NoExpire {
+		return newBare(field)
+	}
 	h := newInline(0, field, len(val), at)
 	copy(h.str(), val)
 	return h

@@ -33,7 +33,7 @@ type bucket struct {
 
 // table is a set of records by key: linear hashing. It has n buckets, a power of two
 // (mask+1)/2 plus the number already split in this round. The buckets live in
-// segments, the first of which doubles up to full size so that small tables are
+// segments, the first of which grows up to full size so that small tables are
 // small. The zero value is empty and ready.
 type table struct {
 	// arena is where overflow buckets are, with segments that the garbage collector does
@@ -263,9 +263,19 @@ func (t *table) reserve(i uint64) {
 		return
 	}
 	if first := t.segments[0]; int(i) == len(first) {
-		t.segments[0] = t.newBuckets(2 * len(first))
+		t.segments[0] = t.newBuckets(t.firstSize(len(first) + max(len(first)/2, 1)))
 		copy(t.segments[0], first)
 	}
+}
+
+// firstSize is the size of a first segment for at least n buckets, or the full size. On Go's heap, it fills its
+// allocation class: the runtime's header would push a power of two into the next one.
+func (t *table) firstSize(n int) int {
+	const withoutHeader = 8
+	if t.arena != nil || n <= withoutHeader || n*bucketSize >= largeObject {
+		return min(1<<bits.Len(uint(n-1)), segmentBuckets)
+	}
+	return tracedAllocSize(n*bucketSize)/bucketSize - 1
 }
 
 // release gives back what a shrunken table no longer needs.
@@ -304,7 +314,7 @@ func (t *table) expect(n int) {
 	if t.tight {
 		t.resizeLast(t.inLast())
 	} else {
-		t.segments[last] = t.newBuckets(min(1<<bits.Len64(buckets-1), segmentBuckets))
+		t.segments[last] = t.newBuckets(t.firstSize(int(buckets)))
 	}
 }
 
