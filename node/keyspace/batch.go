@@ -93,7 +93,7 @@ func (b *Batch) smallRoom() []byte {
 // be looked for then.
 func (b *Batch) SetField(h *Hash, field, value []byte) (added bool) {
 	longest := max(len(field), len(value))
-	if h.fields != nil || int(h.pairs) >= b.cfg.HashMaxListpackEntries || !packs(longest, b.cfg.HashMaxListpackValue) {
+	if h.fields != nil || h.long() || int(h.pairs) >= b.cfg.HashMaxListpackEntries || !packs(longest, b.cfg.HashMaxListpackValue) {
 		return h.Set(field, value)
 	}
 	hash := roughHash(field)

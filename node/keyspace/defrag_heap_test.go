@@ -1,6 +1,7 @@
 package keyspace
 
 import (
+	"bytes"
 	"fmt"
 	"math/rand/v2"
 	"runtime"
@@ -13,8 +14,11 @@ import (
 
 // heapKinds add an element to a value of each kind that is on Go's heap.
 var heapKinds = map[string]func(db *DB, key, element []byte){
-	"strings":     func(db *DB, key, e []byte) { _, _ = db.SetRange(key, inlineMax, e) },
-	"hashes":      addTo((*DB).HashForWrite),
+	"strings": func(db *DB, key, e []byte) { _, _ = db.SetRange(key, inlineMax, e) },
+	"hashes": func(db *DB, key, e []byte) {
+		h, _ := db.HashForWrite(key)
+		h.Set(e, bytes.Repeat(e, int(key[len(key)-1]%3))) // packed or not
+	},
 	"sets":        addTo((*DB).SetForWrite),
 	"sorted sets": addTo((*DB).ZSetForWrite),
 	"lists":       addTo((*DB).ListForWrite),

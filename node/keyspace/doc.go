@@ -12,7 +12,7 @@
 // # Lifetime of returned values
 //
 // Values returned by Ref.Str, Hash.Get, ZSet.At and the iterators alias memory of this
-// package and are valid until the next mutation. Hash fields and members of large
+// package and are valid until the next mutation. Fields of large hashes and members of large
 // sets are never overwritten in place: they stay readable for as long as the caller holds
 // them. Keys, even deleted ones, stay readable until the next Reclaim. None of these may
 // be written to. Arguments are copied and may be reused at once; a value argument

@@ -15,6 +15,18 @@ type Hash struct {
 	times  *fieldTimes
 }
 
+// A hash with long values stays packed within these limits, although its Encoding is hashtable. A table would add
+// several hundred bytes and an allocation for each field.
+const (
+	longPackedFields = 16
+	longPackedBytes  = 4096
+)
+
+func (h *Hash) long() bool { return h.flags&flagLong != 0 }
+
+// setLong takes flagLong from flags.
+func (h *Hash) setLong(flags uint8) { h.flags = h.flags&^flagLong | flags&flagLong }
+
 // fields is the hash-table form.
 type fields struct {
 	account
@@ -49,7 +61,7 @@ func (h *Hash) Len() int {
 
 // Encoding is hashtable, listpack, or listpackex for the latter while a field has an expiry.
 func (h *Hash) Encoding() string {
-	if h.fields != nil {
+	if h.fields != nil || h.long() {
 		return "hashtable"
 	}
 	if h.times != nil {
@@ -98,8 +110,10 @@ func (h *Hash) SetWithExpiry(field, value []byte, atMs int64) (added bool) {
 	u := h.willChange()
 	cfg, at := h.home.cfg, fieldExpiry(atMs)
 	timed := at != NoExpire || h.times != nil
-	if h.fields == nil && !packs(max(len(field), len(value)), cfg.HashMaxListpackValue) {
-		h.convert()
+	if h.fields == nil && h.longWith(field, value) {
+		if h.setLong(flagLong); !h.staysPacked(field, value) {
+			h.convert()
+		}
 	}
 	if h.fields == nil {
 		e, found := packedFind(h.packed, field)
@@ -137,10 +151,25 @@ func (h *Hash) SetWithExpiry(field, value []byte, atMs int64) (added bool) {
 	return slot == nil
 }
 
+// longWith reports whether the hash has flagLong once a field is set.
+func (h *Hash) longWith(field, value []byte) bool {
+	return h.long() || !packs(max(len(field), len(value)), h.home.cfg.HashMaxListpackValue)
+}
+
+// staysPacked reports whether a packed hash is within the limits for long values once a field is set.
+func (h *Hash) staysPacked(field, value []byte) bool {
+	size := len(h.packed) + packedSize(field, value)
+	if h.pairs < longPackedFields && size <= longPackedBytes {
+		return true
+	}
+	old, found := packedFind(h.packed, field)
+	return found && h.pairs <= longPackedFields && size-(old.end-old.start) <= longPackedBytes
+}
+
 // patch overwrites a value of the same length in the packed form, and reports whether it could.
 func (h *Hash) patch(field, value []byte) bool {
 	e, found := packedFind(h.packed, field)
-	if !found || e.end-e.value != len(value) || !packs(max(len(field), len(value)), h.home.cfg.HashMaxListpackValue) {
+	if !found || e.end-e.value != len(value) || h.longWith(field, value) != h.long() {
 		return false
 	}
 	copy(h.packed[e.value:], value)
@@ -216,6 +245,7 @@ func (h *Hash) clone(home *account) Object {
 	if h.fields == nil {
 		c.packed = append(make([]byte, 0, allocSize(len(h.packed))), h.packed...)
 		c.pairs = h.pairs
+		c.setLong(h.flags)
 		if h.times != nil {
 			c.times = &fieldTimes{packed: slices.Clone(h.times.packed)}
 		}

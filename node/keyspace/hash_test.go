@@ -258,3 +258,43 @@ func TestHashGivesMemoryBack(t *testing.T) {
 		t.Errorf("nothing takes %d bytes", h.MemoryUsed())
 	}
 }
+
+func TestSmallHashWithLongValuesStaysPacked(t *testing.T) {
+	ks, key := New(Config{InlineCollections: true}), []byte("h")
+	hash := func() *Hash {
+		ks.Reclaim()
+		h, _ := ks.DB(0).HashForWrite(key)
+		return h
+	}
+	expect := func(what, encoding string, packed bool) {
+		t.Helper()
+		if h := hash(); h.Encoding() != encoding || ks.Copy(h).Encoding() != encoding || (h.fields == nil) != packed {
+			t.Fatalf("%s: %s, packed: %v", what, h.Encoding(), h.fields == nil)
+		}
+		checkKeyspace(t, ks)
+	}
+	for _, size := range []int{100, 3000} {
+		ks.FlushAll()
+		if hash().Set(key, nil); size > inlineCollectionMax {
+			ref, _ := ks.DB(0).Lookup(key)
+			ref.Keep()
+		}
+		ks.Reclaim()
+		ks.Undo().Begin()
+		hash().Set(key, make([]byte, size))
+		ks.Undo().Rollback()
+		expect("rolled back", "listpack", true)
+		for i := range longPackedFields - 1 {
+			hash().Set(fmt.Append(nil, i), nil)
+			hash().Set(key, make([]byte, size))
+			expect("a long value", "hashtable", true)
+		}
+		hash().Set(key, nil)
+		expect("short again", "hashtable", true)
+		hash().Set(nil, nil)
+		expect("many fields", "hashtable", false)
+	}
+	ks.FlushAll()
+	hash().Set(key, make([]byte, longPackedBytes))
+	expect("many bytes", "hashtable", false)
+}

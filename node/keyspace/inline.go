@@ -25,14 +25,14 @@ type flat struct {
 	bytes []byte
 	n     int32 // elements
 	typ   Type
-	width uint8 // see Set.width
+	width uint8 // Set.width, or flagLong of a Hash
 }
 
 // flatten returns the content of a box, or false if it is more than one run of bytes.
 func (b *box) flatten() (flat, bool) {
 	switch o := b.object().(type) {
 	case *Hash:
-		return flat{o.packed, o.pairs, TypeHash, 0}, o.fields == nil && o.times == nil
+		return flat{o.packed, o.pairs, TypeHash, o.flags & flagLong}, o.fields == nil && o.times == nil
 	case *Set:
 		return flat{o.packed, int32(o.n), TypeSet, o.width}, o.members == nil
 	case *ZSet:
@@ -59,6 +59,7 @@ func (b *box) load(f flat) {
 	switch o := b.object().(type) {
 	case *Hash:
 		o.packed, o.pairs, o.fields, o.times = f.bytes, f.n, nil, nil
+		o.setLong(f.width)
 	case *Set:
 		o.packed, o.n, o.width, o.members = f.bytes, uint32(f.n), f.width, nil
 	case *ZSet:

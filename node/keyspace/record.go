@@ -43,6 +43,8 @@ const (
 
 	// flagCollection marks an inline record whose value is a collection (inline.go). Only boxes can be twins.
 	flagCollection = flagTwin
+	// flagLong marks a Hash that has had a field or value beyond Config.HashMaxListpackValue.
+	flagLong = flagRaw
 	// flagBare marks an inline record that ends with its key, such as a member of a set. Its value is empty.
 	flagBare = flagReading
 )

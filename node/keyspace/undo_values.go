@@ -119,6 +119,7 @@ type hashImage struct {
 	h      *Hash
 	packed []byte
 	pairs  int32
+	flags  uint8
 	fields fieldsImage
 	times  *fieldTimes
 }
@@ -130,7 +131,7 @@ func (h *Hash) willChange() *Undo {
 		return u
 	}
 	u.saveImage(&h.box, h.fields == nil, h.packed)
-	im := hashImage{h, h.packed, h.pairs, h.fields.image(), nil}
+	im := hashImage{h, h.packed, h.pairs, h.flags, h.fields.image(), nil}
 	if h.times != nil {
 		times := *h.times
 		times.packed = withCapacity(slices.Clone(times.packed), cap(times.packed))
@@ -147,6 +148,7 @@ func (im hashImage) revert(*Undo) {
 		s.countExpiringHash(&h.header, -1)
 	}
 	h.packed, h.pairs, h.fields, h.times = im.packed, im.pairs, im.fields.restored(), im.times
+	h.setLong(im.flags)
 	if s != nil && h.times != nil {
 		s.countExpiringHash(&h.header, 1)
 	}
