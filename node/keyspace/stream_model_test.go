@@ -61,13 +61,32 @@ func weighStream(s *Stream) int64 {
 	})
 	s.EachGroup(func(g *StreamGroup) bool {
 		mem += int(g.own() + g.pending.mem + g.consumers.mem)
+		if g.byTime != nil {
+			mem += int(claimIndexSize() + g.byTime.mem)
+		}
 		g.EachConsumer(func(c *StreamConsumer) bool {
 			mem += int(c.own() + c.pending.mem)
 			return true
 		})
 		return true
 	})
-	return int64(mem)
+	return int64(mem) + weighProducers(s.producers)
+}
+
+func weighProducers(ps *streamProducers) int64 {
+	if ps == nil {
+		return 0
+	}
+	mem := int64(allocSize(int(unsafe.Sizeof(*ps)))) + ps.byName.mem + ps.byAge.mem
+	ps.byName.each(func(_ []byte, p **producer) bool {
+		mem += (*p).own() + (*p).byIID.mem + (*p).byAge.mem
+		return true
+	})
+	ps.byAge.each(func(r *producerRecord, _ *struct{}) bool {
+		mem += r.own()
+		return true
+	})
+	return mem
 }
 
 // checkStream verifies what the code of streams relies on.
