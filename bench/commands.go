@@ -54,6 +54,7 @@ const allCommands = "ping,set,get,incr,lpush,rpush,lpop,rpop,sadd,hset,spop,zadd
 var otherOps = map[string][]string{
 	"zones": {opZones}, "mix": {opMix}, "get-tls": {opGetTLS}, "forwarded": {opGetForwarded, opSetForwarded}, "bullmq": {opBullMQ},
 	"proxy": {opProxy}, "relay": {opRelay}, "cluster": {opCluster}, "migration": {opMigration}, "etcds": {opEtcds}, "regions": {opRegions},
+	"installed": {opInstalled}, "installed-zones": {opInstalledZones}, "layers": {opLayers},
 }
 
 // parseOps reads -ops.
@@ -66,7 +67,7 @@ func parseOps(list string) (ops []string, err error) {
 		case ok:
 			ops = append(ops, t.op)
 		default:
-			return nil, fmt.Errorf("-ops: %q is none of zones, mix, get-tls, forwarded, proxy, bullmq, cluster, migration, commands, %s", name, strings.ReplaceAll(allCommands, ",", ", "))
+			return nil, fmt.Errorf("-ops: %q is none of installed, installed-zones, layers, zones, mix, get-tls, forwarded, proxy, bullmq, cluster, migration, commands, %s", name, strings.ReplaceAll(allCommands, ",", ", "))
 		}
 	}
 	return ops, nil

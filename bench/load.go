@@ -23,6 +23,7 @@ import (
 // redis-benchmark cannot: a mix of commands, and WAIT behind writes.
 type load struct {
 	addr     string
+	login    login
 	clients  int
 	pipeline int  // requests in a batch
 	requests int  // in total, rounded up to whole batches
@@ -57,7 +58,7 @@ func (l load) measure(ctx context.Context) (sample, *histogram, error) {
 	addrs := append([]string{l.addr}, l.others...)
 	conns := make([]net.Conn, l.clients)
 	for i := range conns {
-		conn, err := (&net.Dialer{Timeout: dialTimeout}).DialContext(ctx, "tcp", addrs[i%len(addrs)])
+		conn, err := l.login.dial(ctx, addrs[i%len(addrs)])
 		if err != nil {
 			return sample{}, nil, fmt.Errorf("load on %s: %w", l.addr, err)
 		}

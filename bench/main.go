@@ -2,7 +2,12 @@
 // `make bench`, or `go run ./bench -h` for the options. The report goes to standard output as Markdown, and progress
 // to standard error.
 //
-// It first measures write latency across three simulated zones (-ops zones), as a multiple of a bare put at etcd's leader.
+// -ops installed measures one `redoubt server` through its printed URL, against reference servers with TLS and a password.
+// A server has no switches for its layers, so -ops layers assembles them by hand and adds those of -layers one at a time.
+// -ops installed-zones has them all, in three zones. Unlike a server, both use `redoubt relay --nodes`, run no control
+// plane, and have no TLS between etcd's members. Their CPU time includes the clients' handshakes, so prefer -seconds 3.
+//
+// It measures write latency across three simulated zones (-ops zones), as a multiple of a bare put at etcd's leader.
 //
 // It then measures throughput on two sets of servers. "single" has redoubt dev with its embedded etcd, and each
 // reference server without persistence and with appendfsync always. "three" has a node on three etcd processes, the
@@ -81,6 +86,7 @@ type config struct {
 	migrateMB    int   // that -ops migration moves
 	etcdCapMB    int   // a second, for -ops etcds
 	regionMB     []int // of data in the switchovers of -ops regions
+	layers       layers
 	nodeFlags    []string
 	etcdFlags    []string
 	redoubt      string
@@ -112,7 +118,7 @@ func main() {
 }
 
 func parseFlags(args []string, usage io.Writer) (config, error) {
-	c := config{options: options{clients: []int{50, 1}, pipelines: []int{1, 16}}, regionMB: []int{100, 1000}}
+	c := config{options: options{clients: []int{50, 1}, pipelines: []int{1, 16}}, regionMB: []int{100, 1000}, layers: allLayers}
 	sets, ops := setSingle+","+setThree, "zones,get,get-tls,set,mix,forwarded,proxy,bullmq,cluster,regions"
 	f := flag.NewFlagSet("bench", flag.ContinueOnError)
 	f.SetOutput(usage)
@@ -123,14 +129,15 @@ func parseFlags(args []string, usage io.Writer) (config, error) {
 	f.IntVar(&c.keys, "keys", 100_000, "different keys")
 	f.IntVar(&c.size, "size", 64, "bytes of a value")
 	f.StringVar(&sets, "sets", sets, "which servers: single (one etcd member), three (three etcd members)")
-	f.StringVar(&ops, "ops", ops, "which loads: zones, mix, get-tls, forwarded, proxy, relay, bullmq, cluster, migration, etcds, regions, redis-benchmark's (get, lpush, zadd, ...), or commands for all of the latter")
+	f.StringVar(&ops, "ops", ops, "which loads: installed, installed-zones, layers, zones, mix, get-tls, forwarded, proxy, relay, bullmq, cluster, migration, etcds, regions, redis-benchmark's (get, lpush, zadd, ...), or commands for all of the latter")
+	f.Var(&c.layers, "layers", "`list` of what -ops layers adds in turn, and -ops installed-zones has")
 	f.DurationVar(&c.zoneLatency, "zone-latency", time.Millisecond, "one-way latency between zones, for -ops zones")
 	f.IntVar(&c.zoneRate, "zone-rate", 2000, "writes per second, for -ops zones")
 	f.IntVar(&c.stormClients, "storm", 9000, "connections in the crash of -ops relay")
 	f.IntVar(&c.migrateMB, "migrate", 1024, "MiB of values to move, for -ops migration")
 	f.IntVar(&c.etcdCapMB, "etcd-cap", 5, "bandwidth of each etcd in MB/s, for the capped rows of -ops etcds")
 	f.Func("region-mb", "MB of data in the switchovers of -ops regions (default 100,1000)", numbers(&c.regionMB))
-	f.Func("node-flags", "further flags for the nodes of zones, forwarded, proxy, cluster, migration, etcds, regions and the set three, such as --appends-in-flight=1; may be repeated", func(s string) error {
+	f.Func("node-flags", "further flags for the nodes of layers, zones, forwarded, proxy, cluster, migration, etcds, regions and the set three, such as --appends-in-flight=1; may be repeated", func(s string) error {
 		c.nodeFlags = append(c.nodeFlags, strings.Fields(s)...)
 		return nil
 	})
@@ -239,9 +246,19 @@ func run(ctx context.Context, c config, out, progress io.Writer) error {
 		if c.memory || c.encrypted || c.fresh || c.scripts || c.sweep != nil || c.peak != nil || c.collections != nil || c.fragmentation != nil || c.churn > 0 || c.json || c.gcKeys+c.gcHashes+c.loadKeys+c.idle+c.vectors+c.verifyMB+len(c.starts)+len(c.snapshots)+len(c.search) > 0 || c.sustain > 0 {
 			return b.runData(ctx, h, c, out)
 		}
-		if slices.Contains(c.ops, opZones) && !c.redisOnly {
-			if err := b.withServers(h, func() error { return b.runZones(ctx, h, c, out) }); err != nil {
-				return err
+		for _, part := range []struct {
+			op  string
+			run func() error
+		}{
+			{opInstalled, func() error { return b.runInstalled(ctx, h, c, out) }},
+			{opLayers, func() error { return b.runLayers(ctx, h, c, out) }},
+			{opInstalledZones, func() error { return b.runZones(ctx, h, c, c.layers, out) }},
+			{opZones, func() error { return b.runZones(ctx, h, c, nil, out) }},
+		} {
+			if slices.Contains(c.ops, part.op) && !c.redisOnly {
+				if err := b.withServers(h, part.run); err != nil {
+					return err
+				}
 			}
 		}
 		single, three := &table{title: "One etcd member"}, &table{title: "Three etcd members"}

@@ -26,7 +26,13 @@ const (
 	opMigration    = "migration"
 	opEtcds        = "etcds"
 	opRegions      = "regions"
+
+	opInstalled      = "installed"
+	opInstalledZones = "installed-zones"
+	opLayers         = "layers"
 )
+
+var ownTables = []string{opZones, opCluster, opProxy, opRelay, opMigration, opEtcds, opRegions, opInstalled, opInstalledZones, opLayers}
 
 // benchCase is one load, put on several servers in turn.
 type benchCase struct {
@@ -62,7 +68,7 @@ type options struct {
 func (o options) cases(extra ...string) []benchCase {
 	var cases []benchCase
 	for _, op := range append(append([]string(nil), o.ops...), extra...) {
-		if op == opZones || op == opCluster || op == opProxy || op == opRelay || op == opMigration || op == opEtcds || op == opRegions || op == opBullMQ {
+		if slices.Contains(ownTables, op) || op == opBullMQ {
 			continue
 		}
 		for _, p := range o.pipelines {
@@ -94,7 +100,7 @@ func (b *bencher) say(format string, args ...any) {
 // fill gives a server all keys of the load, so that every GET finds one.
 func (b *bencher) fill(ctx context.Context, s *server) error {
 	_, err := load{
-		addr: s.addr, clients: 8, pipeline: 64, requests: b.keys, writes: allWrites,
+		addr: s.addr, login: s.login, clients: 8, pipeline: 64, requests: b.keys, writes: allWrites,
 		keys: b.keys, size: b.size, fill: true,
 	}.run(ctx)
 	if err != nil {

@@ -192,7 +192,11 @@ func memoryOf(ctx context.Context, s *server) (f footprintOf, err error) {
 
 // infoOf is INFO everything as fields.
 func infoOf(ctx context.Context, addr string) (map[string]string, error) {
-	body, err := do(ctx, addr, "INFO", "everything")
+	return login{}.info(ctx, addr)
+}
+
+func (l login) info(ctx context.Context, addr string) (map[string]string, error) {
+	body, err := l.do(ctx, addr, "INFO", "everything")
 	if err != nil {
 		return nil, fmt.Errorf("INFO: %w", err)
 	}

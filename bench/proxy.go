@@ -99,14 +99,14 @@ func startHAProxy(tb testenv.TB, node *server, clients int) *server {
 	return startProxy(tb, node, addr, testenv.Command{Name: "haproxy", Path: testenv.Tool(tb, "haproxy"), Args: []string{"-db", "-f", file}})
 }
 
-func startRelay(tb testenv.TB, bin string, node *server) *server {
+func startRelay(tb testenv.TB, bin string, node *server, flags ...string) *server {
 	addr := testenv.FreeAddr(tb)
 	args := []string{"relay", "--nodes", node.addr, "--listen", addr, "--metrics-listen", testenv.FreeAddr(tb)}
-	return startProxy(tb, node, addr, testenv.Command{Name: "redoubt-relay", Path: bin, Forbid: testenv.RedoubtForbid, Args: args})
+	return startProxy(tb, node, addr, testenv.Command{Name: "redoubt-relay", Path: bin, Forbid: testenv.RedoubtForbid, Args: append(args, flags...)})
 }
 
 func startProxy(tb testenv.TB, node *server, addr string, c testenv.Command) *server {
-	s := &server{name: c.Name, addr: addr, front: testenv.Start(tb, c), rest: append([]*testenv.Process{node.front}, node.rest...)}
+	s := &server{name: c.Name, addr: addr, login: node.login, front: testenv.Start(tb, c), rest: append([]*testenv.Process{node.front}, node.rest...)}
 	waitWritable(tb, s)
 	return s
 }

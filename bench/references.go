@@ -59,8 +59,12 @@ func (r reference) startPlain(tb testenv.TB, files *testenv.TLS) *server {
 	if files == nil {
 		return r.start(tb, inMemoryOnly)
 	}
+	return r.startTLS(tb, files, inMemoryOnly)
+}
+
+func (r reference) startTLS(tb testenv.TB, files *testenv.TLS, durability setup, args ...string) *server {
 	port := strconv.Itoa(testenv.FreePort(tb))
-	s := r.start(tb, inMemoryOnly, "--tls-port", port, "--tls-cert-file", files.CertFile, "--tls-key-file", files.KeyFile, "--tls-auth-clients", "no")
+	s := r.start(tb, durability, append([]string{"--tls-port", port, "--tls-cert-file", files.CertFile, "--tls-key-file", files.KeyFile, "--tls-auth-clients", "no"}, args...)...)
 	s.tlsAddr, s.caFile = net.JoinHostPort("127.0.0.1", port), files.CAFile
 	return s
 }

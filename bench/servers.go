@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"net"
 	"path/filepath"
 	"strconv"
@@ -33,10 +34,16 @@ type server struct {
 	wait    int                // replicas that its writes wait for, by WAIT
 
 	tlsAddr, caFile string // "": it does not serve TLS
+
+	login      login // at addr
+	supervises bool  // front only starts the processes that serve, so their CPU time is unknown
 }
 
 // cpu returns the processor time used so far by the front process and by all.
 func (s *server) cpu() (front, all time.Duration, err error) {
+	if s.supervises {
+		return 0, 0, errors.ErrUnsupported
+	}
 	front, err = s.front.CPU()
 	if err != nil {
 		return 0, 0, err
@@ -127,20 +134,26 @@ func waitWritable(tb testenv.TB, s *server) {
 		if !s.front.Running() {
 			tb.Fatalf("%s ended:\n%s", s.name, s.front.Log())
 		}
-		return probeWrite(ctx, s.addr)
+		return s.login.probeWrite(ctx, s.addr)
 	})
 }
 
-func probeWrite(ctx context.Context, addr string) error {
-	_, err := do(ctx, addr, "SET", "ready", "1")
+func probeWrite(ctx context.Context, addr string) error { return login{}.probeWrite(ctx, addr) }
+
+func (l login) probeWrite(ctx context.Context, addr string) error {
+	_, err := l.do(ctx, addr, "SET", "ready", "1")
 	return err
 }
 
 // do sends one command on a connection of its own. An error reply is an error.
 func do(ctx context.Context, addr, name string, args ...string) (respreply.Reply, error) {
+	return login{}.do(ctx, addr, name, args...)
+}
+
+func (l login) do(ctx context.Context, addr, name string, args ...string) (respreply.Reply, error) {
 	ctx, cancel := context.WithTimeout(ctx, ready)
 	defer cancel()
-	conn, err := new(net.Dialer).DialContext(ctx, "tcp", addr)
+	conn, err := l.dial(ctx, addr)
 	if err != nil {
 		return respreply.Reply{}, err
 	}

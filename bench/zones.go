@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"io"
 	"math/rand/v2"
-	"net"
 	"slices"
 	"strconv"
 	"strings"
@@ -29,15 +28,16 @@ const (
 
 // zonedShard has a node and an etcd member in each zone.
 type zonedShard struct {
-	server          // the primary
+	server          // the primary, or its relay
 	etcd            *stores.Etcd
 	leader, primary int // their zones
 }
 
 // startZonedShard starts the first node away from etcd's leader, as two of three are, and waits until the primary has
 // moved. If the flags turn follow-etcd-leader off, it stays there.
-func startZonedShard(tb testenv.TB, c config) *zonedShard {
-	z := &zonedShard{server: server{name: redoubtTri}, etcd: stores.StartEtcd(tb, zoneCount, stores.EtcdOptions{PeerLinks: true, Args: c.etcdFlags})}
+func startZonedShard(tb testenv.TB, c config, on layers) *zonedShard {
+	s := startStack(tb, on, zoneCount, stores.EtcdOptions{PeerLinks: true, Args: c.etcdFlags})
+	z := &zonedShard{etcd: s.etcd}
 	z.etcd.SpreadOverZones(c.zoneLatency)
 	store, first := stores.StartVersityGW(tb), z.etcd.Leader()+1
 	var nodes [zoneCount]server
@@ -45,8 +45,7 @@ func startZonedShard(tb testenv.TB, c config) *zonedShard {
 		zone := (first + i) % zoneCount
 		endpoints := z.etcd.EndpointsFrom(tb, zone, c.zoneLatency)
 		flags := []string{"--node-id", strconv.Itoa(zone), "--az", fmt.Sprint("zone-", zone), "--follow-etcd-leader"}
-		command, addr, _ := nodeCommandAt(tb, c.redoubt, endpoints, store, append(flags, c.nodeFlags...)...)
-		nodes[zone] = server{name: redoubtTri, addr: addr, front: testenv.Start(tb, command)}
+		nodes[zone] = *s.startNode(tb, c.redoubt, endpoints, store, append(flags, c.nodeFlags...)...)
 		if i == 0 {
 			waitWritable(tb, &nodes[zone])
 		}
@@ -63,12 +62,12 @@ func startZonedShard(tb testenv.TB, c config) *zonedShard {
 		for zone, n := range registered {
 			if len(registered) == zoneCount && n.Role == "primary" && n.Placement.Reason != "" && (zone == z.leader || !n.Placement.Follows) {
 				z.primary = zone
-				return probeWrite(ctx, nodes[zone].addr)
+				return nodes[zone].login.probeWrite(ctx, nodes[zone].addr)
 			}
 		}
 		return fmt.Errorf("etcd's leader is in zone %d; nodes: %+v", z.leader, registered)
 	})
-	z.server = nodes[z.primary]
+	z.server = *s.entrance(tb, c.redoubt, &nodes[z.primary])
 	for zone, n := range nodes {
 		if z.rest = append(z.rest, z.etcd.Process(zone)); zone != z.primary {
 			z.rest = append(z.rest, n.front)
@@ -78,9 +77,9 @@ func startZonedShard(tb testenv.TB, c config) *zonedShard {
 }
 
 // setters connects clients that each send one SET per call. Their connections end with ctx.
-func (b *bencher) setters(ctx context.Context, addr string, n int) (clients []func(context.Context) error, err error) {
+func (b *bencher) setters(ctx context.Context, s *server, n int) (clients []func(context.Context) error, err error) {
 	for i := range n {
-		conn, err := (&net.Dialer{Timeout: dialTimeout}).DialContext(ctx, "tcp", addr)
+		conn, err := s.login.dial(ctx, s.addr)
 		if err != nil {
 			return nil, err
 		}
@@ -104,12 +103,12 @@ type zoneLoad struct {
 }
 
 // runZones measures write latency in three zones against the floor, a bare put at etcd's leader.
-func (b *bencher) runZones(ctx context.Context, h *testenv.Program, c config, out io.Writer) error {
+func (b *bencher) runZones(ctx context.Context, h *testenv.Program, c config, on layers, out io.Writer) error {
 	b.say("starting three zones, and waiting for the primary to move to etcd's leader")
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	z := startZonedShard(h, c)
-	clients, err := b.setters(ctx, z.addr, zoneClients)
+	z := startZonedShard(h, c, on)
+	clients, err := b.setters(ctx, &z.server, zoneClients)
 	if err != nil {
 		return err
 	}
@@ -142,6 +141,9 @@ func (b *bencher) runZones(ctx context.Context, h *testenv.Program, c config, ou
 	}
 	fmt.Fprintf(out, "\n## Writes across three zones\n\nA node and an etcd member in each zone, %v apart each way. The primary is %s, and clients are in the primary's zone. "+
 		"Node flags: `%s`.\n\n", c.zoneLatency, where, strings.Join(append([]string{"--follow-etcd-leader"}, c.nodeFlags...), " "))
+	if len(on) > 0 {
+		fmt.Fprintf(out, "With these layers of an installation: `%v`.\n\n", on)
+	}
 	writeZoneLoads(out, loads)
 	leader, err := z.etcd.FindLeader(ctx)
 	if err == nil && leader != z.leader {
@@ -153,13 +155,13 @@ func (b *bencher) runZones(ctx context.Context, h *testenv.Program, c config, ou
 func (b *bencher) measureInZones(ctx context.Context, z *zonedShard, l *zoneLoad) error {
 	var before, after int
 	s, err := b.referee.take(readTicks, func() (s sample, err error) {
-		if before, err = committed(ctx, z.addr); err != nil {
+		if before, err = committed(ctx, &z.server); err != nil {
 			return s, err
 		}
 		if s, err = z.timed(func() (sample, error) { return l.run(ctx) }); err != nil {
 			return s, err
 		}
-		after, err = committed(ctx, z.addr)
+		after, err = committed(ctx, &z.server)
 		return s, err
 	})
 	l.samples, l.writes, l.appends = append(l.samples, s), l.writes+s.Requests, l.appends+after-before
@@ -167,8 +169,8 @@ func (b *bencher) measureInZones(ctx context.Context, z *zonedShard, l *zoneLoad
 }
 
 // committed is the seq of a node's last committed entry.
-func committed(ctx context.Context, addr string) (int, error) {
-	info, err := infoOf(ctx, addr)
+func committed(ctx context.Context, s *server) (int, error) {
+	info, err := s.login.info(ctx, s.addr)
 	if err != nil {
 		return 0, err
 	}
