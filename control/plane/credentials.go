@@ -5,7 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"sync"
+	"sync/atomic"
 	"time"
+
+	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/redoubtdb/redoubt/control/certs"
 	"github.com/redoubtdb/redoubt/control/fleet"
@@ -25,6 +28,7 @@ type credentials struct {
 	*certs.Issuer
 	etcdIssuer func() (*pki.Authority, error) // nil: nodes show etcd their agents' certificates
 	admitted   sync.Map                       // when, by etcd's user
+	relayRole  atomic.Pointer[readRole]
 }
 
 var _ reconcile.Credentials = (*credentials)(nil)
@@ -59,7 +63,11 @@ func (s *credentials) Prepare(ctx context.Context, c *reconcile.Cluster) (t reco
 // admit sees to a cluster's user in etcd, and returns who issues its certificates.
 func (s *credentials) admit(ctx context.Context, c etcdauth.Cluster) (*pki.Authority, error) {
 	if at, ok := s.admitted.Load(c.User()); !ok || time.Since(at.(time.Time)) > admitEvery {
-		if err := etcdauth.AdmitCluster(ctx, s.Etcd, c); err != nil {
+		var auth clientv3.Auth = s.Etcd
+		if ok {
+			auth = sharedRelayRole{auth, &s.relayRole}
+		}
+		if err := etcdauth.AdmitCluster(ctx, auth, c); err != nil {
 			return nil, err
 		}
 		if !ok {

@@ -174,12 +174,26 @@ func (r resources) Operations(ctx context.Context, resource string) ([]reconcile
 	open, err := r.Store.Operations.Open(ctx, resource)
 	out := make([]reconcile.Operation, len(open))
 	for i, o := range open {
-		out[i] = reconcile.Operation{
-			ID: o.ID, Kind: string(o.Kind), Version: o.Version, State: string(o.State), Started: o.Started,
-			Arguments: o.Arguments, Done: o.Progress.Done, Total: o.Progress.Total, Text: o.Progress.Text,
-		}
+		out[i] = operationOf(o)
 	}
 	return out, err
+}
+
+// AllOperations implements reconcile.OperationLister.
+func (r resources) AllOperations(ctx context.Context) (map[string][]reconcile.Operation, error) {
+	open, err := r.Store.Operations.Open(ctx, "")
+	out := map[string][]reconcile.Operation{}
+	for _, o := range open {
+		out[o.Resource] = append(out[o.Resource], operationOf(o))
+	}
+	return out, err
+}
+
+func operationOf(o wire.Operation) reconcile.Operation {
+	return reconcile.Operation{
+		ID: o.ID, Kind: string(o.Kind), Version: o.Version, State: string(o.State), Started: o.Started,
+		Arguments: o.Arguments, Done: o.Progress.Done, Total: o.Progress.Total, Text: o.Progress.Text,
+	}
 }
 
 // SetOperation implements reconcile.Store.

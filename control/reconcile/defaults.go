@@ -5,7 +5,6 @@ import (
 	"maps"
 	"strconv"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/redoubtdb/redoubt/control/placement"
@@ -52,8 +51,10 @@ func (d *Driver) withDefaults(ctx context.Context, c *Cluster, group map[string]
 		return group, nil
 	}
 	f := &d.followers
-	f.mu.Lock()
-	defer f.mu.Unlock()
+	if err := f.turn.take(ctx); err != nil {
+		return nil, err
+	}
+	defer f.turn.release()
 	if time.Since(f.read) > followersEvery || !f.known[c.Name] {
 		if err := f.refresh(ctx, d.cfg.Store, d.cfg.Fleet); err != nil {
 			return nil, err
@@ -69,7 +70,7 @@ func (d *Driver) withDefaults(ctx context.Context, c *Cluster, group map[string]
 
 // followers caches the arguments of placement.MayFollow, which every cluster's pass needs.
 type followers struct {
-	mu    sync.Mutex
+	turn  turn
 	read  time.Time
 	known map[string]bool // all clusters at that time
 	all   []placement.Follower

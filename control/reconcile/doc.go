@@ -53,4 +53,7 @@
 // Driver reads the state, calls Decide and executes the actions. It reconciles several clusters concurrently,
 // each with one worker at a time. Long work (snapshots, imports, deletion of data) runs in jobs, which Decide
 // sees as running, failed or done. The election key also guards each write of a resharding job.
+//
+// Passes that find nothing to do share their reads of the fleet, the snapshots and the operations. A pass that would
+// change anything reads those again first (lists.go).
 package reconcile

@@ -90,10 +90,11 @@ type Driver struct {
 	metrics *metrics
 	log     *slog.Logger
 
-	placing  sync.Mutex // held from the look at the fleet to what is assigned
-	troubles sync.Map   // of trouble, by cluster
+	placing  turn     // held from the look at the fleet to what is assigned
+	troubles sync.Map // of trouble, by cluster
 
 	followers followers
+	shared    sharedLists
 
 	mu       sync.Mutex
 	watching map[string]context.CancelFunc // by cluster
@@ -106,6 +107,7 @@ func New(cfg Config) *Driver {
 	q := newQueue()
 	return &Driver{
 		cfg: cfg, queue: q, memory: newMemory(), metrics: newMetrics(cfg.Metrics, q), log: cfg.Logger,
+		placing: newTurn(), followers: followers{turn: newTurn()},
 		watching: map[string]context.CancelFunc{}, logs: map[string]seenLog{},
 	}
 }
@@ -162,6 +164,7 @@ const (
 
 // changed wishes for what a change of a resource concerns.
 func (d *Driver) changed(resource string) {
+	d.shared.outdate()
 	kind, _, _ := strings.Cut(resource, "/")
 	switch kind {
 	case "clusters", "snapshots":
@@ -172,7 +175,10 @@ func (d *Driver) changed(resource string) {
 	}
 }
 
-func (d *Driver) all() { d.queue.add(keyList) }
+func (d *Driver) all() {
+	d.shared.outdate()
+	d.queue.add(keyList)
+}
 
 func (d *Driver) work(ctx context.Context) error {
 	for {

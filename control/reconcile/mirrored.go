@@ -38,7 +38,7 @@ func expiredMirrored(mirrored, resources []Snapshot, past Past, before time.Time
 
 // startExpiry applies a cluster's retention to its mirrored snapshots in the background, unless that is running.
 // The next call retries a failure.
-func (d *Driver) startExpiry(c *Cluster, resources []Snapshot, retention time.Duration) {
+func (d *Driver) startExpiry(c *Cluster, retention time.Duration) {
 	inventory, ok := d.cfg.Snapshotter.(MirrorInventory)
 	if r := c.Status.Region; !ok || d.cfg.Regions == nil || r == nil || r.Generation == 0 {
 		return
@@ -50,12 +50,16 @@ func (d *Driver) startExpiry(c *Cluster, resources []Snapshot, retention time.Du
 		if err != nil || len(mirrored) == 0 {
 			return nil, err
 		}
+		resources, err := d.cfg.Store.Snapshots(ctx)
+		if err != nil {
+			return nil, err
+		}
 		past, err := inventory.Past(ctx, c.Name, retention)
 		if err != nil {
 			return nil, err
 		}
 		before := time.Now().Add(-time.Duration(c.Spec.SnapshotRetentionLimit) * day)
-		for _, s := range expiredMirrored(mirrored, resources, past, before) {
+		for _, s := range expiredMirrored(mirrored, snapshotsOf(c.Name, resources), past, before) {
 			err = errors.Join(err, d.removeMirrored(ctx, c, s))
 		}
 		return nil, err

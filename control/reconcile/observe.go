@@ -12,7 +12,7 @@ import (
 	"github.com/redoubtdb/redoubt/internal/storage/autosnap"
 )
 
-// observed is an Input but for the fleet, and all parameters.
+// observed is an Input but for what comes from lists, and all parameters.
 type observed struct {
 	Input
 	parameters map[string]string
@@ -63,21 +63,25 @@ func (d *Driver) observe(ctx context.Context, c *Cluster) (observed, error) {
 			in.AtStart[name] = v
 		}
 	}
-	if in.Operations, err = d.cfg.Store.Operations(ctx, keyCluster+c.Name); err != nil {
-		return in, err
-	}
-	snapshots, err := d.cfg.Store.Snapshots(ctx)
-	for _, s := range snapshots {
-		if s.Status.ClusterName == c.Name {
-			in.Snapshots = append(in.Snapshots, s)
-		}
-	}
 	in.Prior = d.priorData(ctx, c)
 	in.Retention = d.retention(in.parameters)
+	return in, nil
+}
+
+// observeLists adds a cluster's operations and snapshots, and the log since those.
+func (d *Driver) observeLists(ctx context.Context, c *Cluster, in Input, l *lists) (_ Input, err error) {
+	if in.Operations, err = l.operations(ctx, keyCluster+c.Name); err != nil {
+		return in, err
+	}
+	snapshots, err := l.snapshots(ctx)
+	if err != nil {
+		return in, err
+	}
+	in.Snapshots = snapshotsOf(c.Name, snapshots)
 	if !in.Region.Following && len(in.Shards) == len(in.Layout.Topology.Members()) { // it would wait for an unreachable etcd
 		in.Log, in.Past = d.logOf(ctx, c, in.Snapshots, in.Retention, slowReplaysOf(in.Nodes), in.Damage)
 	}
-	return in, err
+	return in, nil
 }
 
 // state reads a shard; a while is enough for one.
@@ -137,7 +141,7 @@ func (d *Driver) logOf(ctx context.Context, c *Cluster, snapshots []Snapshot, re
 	if l.Sharded {
 		d.maintain(c, retention, slow)
 	}
-	d.startExpiry(c, snapshots, retention)
+	d.startExpiry(c, retention)
 	var past Past
 	if r, ok := d.cfg.Snapshotter.(Restorer); ok && err == nil {
 		if past, err = r.Past(ctx, c.Name, retention); err != nil {

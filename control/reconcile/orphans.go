@@ -11,8 +11,10 @@ import (
 
 // orphans drops the assignments that deleted clusters have left on unavailable hosts, once their nodes have stopped.
 func (d *Driver) orphans(ctx context.Context) (time.Duration, error) {
-	d.placing.Lock()
-	defer d.placing.Unlock()
+	if err := d.placing.take(ctx); err != nil {
+		return 0, err
+	}
+	defer d.placing.release()
 	// The fleet first: a cluster that is made after it was looked at has nothing there.
 	view, err := d.cfg.Fleet.View(ctx)
 	if err != nil {

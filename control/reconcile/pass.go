@@ -36,7 +36,15 @@ func (d *Driver) cluster(ctx context.Context, name string) (time.Duration, error
 		return 0, err
 	}
 	wasTroubled := d.trouble(name).text != ""
-	made, err := d.decide(ctx, in.Input)
+	var unprepared error
+	in.Trust, unprepared = d.trust(ctx, &in.Cluster)
+	made, err := withLists(d, func(l *lists) (Decision, error) {
+		whole, err := d.observeLists(ctx, c, in.Input, l)
+		if err != nil {
+			return Decision{}, err
+		}
+		return d.decide(ctx, whole, unprepared, l)
+	})
 	if err != nil {
 		return 0, err
 	}
@@ -53,13 +61,13 @@ func (d *Driver) cluster(ctx context.Context, name string) (time.Duration, error
 }
 
 // decide looks at the fleet, decides, and assigns, while no other cluster does: two
-// must not take the same room.
-func (d *Driver) decide(ctx context.Context, in Input) (Decision, error) {
-	var unprepared error
-	in.Trust, unprepared = d.trust(ctx, &in.Cluster)
-	d.placing.Lock()
-	defer d.placing.Unlock()
-	view, err := d.cfg.Fleet.View(ctx)
+// must not take the same room. unprepared is why in.Trust is incomplete.
+func (d *Driver) decide(ctx context.Context, in Input, unprepared error, l *lists) (Decision, error) {
+	if err := d.placing.take(ctx); err != nil {
+		return Decision{}, err
+	}
+	defer d.placing.release()
+	view, err := l.view(ctx)
 	if err != nil {
 		return Decision{}, err
 	}
@@ -69,6 +77,9 @@ func (d *Driver) decide(ctx context.Context, in Input) (Decision, error) {
 	d.memory.notServing(in.Now, in.Cluster.Name, in.Assigned, in.Nodes)
 	in.Stalled = d.memory.stalledSince(in.Cluster.Name)
 	made := Decide(in)
+	if l.shared && !made.changesNothing(&in.Cluster) {
+		return Decision{}, errSharedRead
+	}
 	unissued := cmp.Or(unprepared, d.issueAll(ctx, in, &made))
 	if errors.Is(unissued, ErrDeposed) {
 		return made, unissued

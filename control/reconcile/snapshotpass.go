@@ -10,7 +10,11 @@ import (
 
 // snapshot looks at one snapshot, decides and acts.
 func (d *Driver) snapshot(ctx context.Context, name string) (time.Duration, error) {
-	all, err := d.cfg.Store.Snapshots(ctx)
+	return withLists(d, func(l *lists) (time.Duration, error) { return d.attemptSnapshot(ctx, name, l) })
+}
+
+func (d *Driver) attemptSnapshot(ctx context.Context, name string, l *lists) (time.Duration, error) {
+	all, err := l.snapshots(ctx)
 	if err != nil {
 		return 0, err
 	}
@@ -21,19 +25,26 @@ func (d *Driver) snapshot(ctx context.Context, name string) (time.Duration, erro
 		}
 	}
 	if in.Snapshot.Name == "" {
+		if l.shared {
+			return 0, errSharedRead
+		}
 		return 0, nil
 	}
 	cluster := in.Snapshot.Status.ClusterName
 	if in.Cluster, err = d.cfg.Store.Cluster(ctx, cluster); err != nil {
 		return 0, err
 	}
-	if in.Operations, err = d.cfg.Store.Operations(ctx, keySnapshots+name); err != nil {
+	if in.Operations, err = l.operations(ctx, keySnapshots+name); err != nil {
 		return 0, err
 	}
 	jobs := d.jobs.Statuses(cluster)
 	in.Making, in.Removing = jobOf(jobs[makeKey(name)]), jobOf(jobs[removeKey(name)])
 	in.Made, _ = jobs[makeKey(name)].Result.(spec.SnapshotStatus)
-	return d.carryOutSnapshot(ctx, in, DecideSnapshot(in))
+	made := DecideSnapshot(in)
+	if l.shared && !made.onlyWaits(in.Snapshot) {
+		return 0, errSharedRead
+	}
+	return d.carryOutSnapshot(ctx, in, made)
 }
 
 func (d *Driver) carryOutSnapshot(ctx context.Context, in SnapshotInput, made SnapshotDecision) (time.Duration, error) {
@@ -87,7 +98,7 @@ func (d *Driver) setSnapshotStatus(ctx context.Context, s Snapshot, next spec.Sn
 	if err := d.cfg.Store.SetSnapshotStatus(ctx, s.Name, next); err != nil {
 		return err
 	}
-	d.queue.add(keyCluster + s.Status.ClusterName)
+	d.changed(keyCluster + s.Status.ClusterName)
 	if next.Status == s.Status.Status {
 		return nil
 	}

@@ -9,6 +9,7 @@ import (
 type Usage struct {
 	Reads, ReadBytes   int // transactions that changed nothing, and the bytes that any transaction returned
 	Writes             int // transactions that changed a key
+	Scanned            int // keys in the ranges that were read, whether returned or not
 	Renewals           int // of leases
 	Compactions        int
 	Events, EventBytes int // sent to watches
@@ -33,7 +34,7 @@ func (u *Usage) countRequest(resp any, wrote bool) {
 		} else {
 			u.Reads++
 		}
-		u.ReadBytes += returnedBytes(resp)
+		u.countRanges(resp)
 	case *pb.LeaseKeepAliveResponse:
 		u.Renewals++
 	case *pb.CompactionResponse:
@@ -48,12 +49,12 @@ func (u *Usage) countEvents(events []*mvccpb.Event) {
 	}
 }
 
-func returnedBytes(resp *pb.TxnResponse) (n int) {
+func (u *Usage) countRanges(resp *pb.TxnResponse) {
 	for _, op := range resp.GetResponses() {
-		n += returnedBytes(op.GetResponseTxn())
+		u.countRanges(op.GetResponseTxn())
+		u.Scanned += int(op.GetResponseRange().GetCount())
 		for _, kv := range op.GetResponseRange().GetKvs() {
-			n += len(kv.Key) + len(kv.Value)
+			u.ReadBytes += len(kv.Key) + len(kv.Value)
 		}
 	}
-	return n
 }
