@@ -13,7 +13,6 @@ import (
 type Cluster struct {
 	*conn
 	name    string
-	folders folders
 	etcds   etcdsInUse
 	skipped []string // see Without
 }
@@ -34,11 +33,11 @@ type tuning struct {
 func OpenCluster(cli *clientv3.Client, name string, o Options) *Cluster {
 	o = o.withDefaults()
 	shared := &common{
-		main: cli, o: o, clk: newClock(o.Now), log: o.Logger.With("cluster", name),
+		main: cli, folders: newFolders(name), o: o, clk: newClock(o.Now), log: o.Logger.With("cluster", name),
 		tune: tuning{pageBytes: 4 << 20, spillStall: spillStall, spaceEvery: spaceEvery},
 	}
 	return &Cluster{
-		conn: shared.connTo(etcdset.Main), name: name, folders: newFolders(name),
+		conn: shared.connTo(etcdset.Main), name: name,
 		etcds: etcdsInUse{turn: make(chan struct{}, 1), placed: Placement{}, changed: make(chan struct{})},
 	}
 }

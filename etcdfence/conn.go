@@ -22,11 +22,12 @@ const (
 
 // common is what all conns of one handle share.
 type common struct {
-	main *clientv3.Client
-	o    Options
-	clk  clock
-	log  *slog.Logger
-	tune tuning
+	folders folders
+	main    *clientv3.Client
+	o       Options
+	clk     clock
+	log     *slog.Logger
+	tune    tuning
 }
 
 // conn sends requests to one etcd cluster. A Cluster's conn is that of main. A Shard's own conn hides it, so that the

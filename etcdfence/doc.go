@@ -8,6 +8,8 @@
 //
 //	nodes/<id>                       JSON NodeInfo, on the node's own lease (5 s)
 //	relays/<id>                      the same for a relay, with the key that identifies it to nodes
+//	peers/<nnnn>/<id>                a copy of nodes/<id> for its own shard to watch; only in cluster mode
+//	directory/<id>                   a copy without the node's progress, for the other shards (peerwatch.go)
 //	observers/<id>                   the key of a control plane that may read, import and restore; on a lease
 //	topology                         JSON Topology; absent unless the cluster is sharded
 //	primaries/<nnnn>                 JSON Primary, on the primary's lease; only in cluster mode

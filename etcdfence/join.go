@@ -28,6 +28,8 @@ type NodeCluster struct {
 	// Parameters are those that applications depend on, as name=value with spaces between.
 	Parameters        string `json:"parameters,omitempty"`
 	ManagedParameters bool   `json:"managed_parameters,omitempty"`
+	// Copies makes Register keep copies of the registration in peers/ and directory/.
+	Copies bool `json:"copies,omitempty"`
 }
 
 // Enabled reports whether the node is in cluster mode.

@@ -18,6 +18,7 @@ const (
 type folders struct {
 	nodes, observers, relays, users, parameters string
 	shards, primaries, placement, pauses        string
+	peers, directory                            string
 	topology                                    string // a single key
 }
 
@@ -25,6 +26,8 @@ func newFolders(cluster string) folders {
 	base := root + cluster + "/"
 	return folders{
 		nodes:      base + "nodes/",
+		peers:      base + "peers/",
+		directory:  base + "directory/",
 		observers:  base + "observers/",
 		relays:     base + "relays/",
 		users:      base + "users/",

@@ -78,32 +78,28 @@ func mergeNodes(parts [][]NodeInfo) []NodeInfo {
 // WatchNodes calls fn with all registered nodes of the cluster, by ID, now and after each change, until ctx ends. While
 // an etcd is unavailable, its nodes stay as they were last seen.
 func (c *Cluster) WatchNodes(ctx context.Context, fn func([]NodeInfo)) error {
-	return c.watchNodes(ctx, etcdset.Main, fn, nil)
+	return c.watchNodes(ctx, etcdset.Main, fn, func(ctx context.Context, to *conn, fn func([]NodeInfo)) error {
+		return (&nodesView{c: to, folder: c.folders.nodes, fn: fn}).keep(ctx)
+	})
 }
 
 // progressEvery is the least interval at which WatchPeers reports nothing but the progress of other shards.
 const progressEvery = time.Second
 
-// WatchPeers is WatchNodes for a node of the shard. Every busy node updates its registration each second, so changes
-// in Applied, Memory and Placement of other shards' nodes are merged. They may be late by the watch's audit interval.
+// WatchPeers is WatchNodes for a node of the shard. The progress of other shards' nodes, such as Applied, may be
+// late by 10 s, or by half a second per node if that is more.
 func (s *Shard) WatchPeers(ctx context.Context, fn func([]NodeInfo)) error {
 	home, err := s.connect(ctx)
 	if err != nil {
 		return err
 	}
-	return s.watchNodes(ctx, home.name, fn, func(was, is NodeInfo) bool {
-		was.Applied, was.Memory, was.Placement, was.Updated = is.Applied, is.Memory, is.Placement, is.Updated
-		return is.Shard != s.id && was == is
+	return s.watchNodes(ctx, home.name, fn, func(ctx context.Context, to *conn, fn func([]NodeInfo)) error {
+		return to.watchPeers(ctx, s.id, fn)
 	})
 }
 
-func (c *Cluster) watchNodes(ctx context.Context, home string, fn func([]NodeInfo), canWait func(was, is NodeInfo) bool) error {
-	w := mergedWatch[[]NodeInfo]{
-		c: c, home: home, fn: func(parts [][]NodeInfo) { fn(mergeNodes(parts)) },
-		watch: func(ctx context.Context, to *conn, fn func([]NodeInfo)) error {
-			return to.keepCurrent(ctx, &nodesView{c: to, folder: c.folders.nodes, fn: fn, canWait: canWait}, c.folders.nodes, clientv3.WithPrefix())
-		},
-	}
+func (c *Cluster) watchNodes(ctx context.Context, home string, fn func([]NodeInfo), watch func(context.Context, *conn, func([]NodeInfo)) error) error {
+	w := mergedWatch[[]NodeInfo]{c: c, home: home, watch: watch, fn: func(parts [][]NodeInfo) { fn(mergeNodes(parts)) }}
 	return w.run(ctx)
 }
 
@@ -119,6 +115,10 @@ type nodesView struct {
 	told   []NodeInfo
 	toldAt time.Time
 	urgent bool // a change that cannot wait has not been told
+}
+
+func (v *nodesView) keep(ctx context.Context) error {
+	return v.c.keepCurrent(ctx, v, v.folder, clientv3.WithPrefix())
 }
 
 func (v *nodesView) Sync(ctx context.Context) (int64, error) {

@@ -80,7 +80,7 @@ func (c *conn) register(ctx context.Context, folder string, info NodeInfo) (*Reg
 		if r.lease, err = c.grant(ctx, c.o.NodeTTL); err != nil {
 			return err
 		}
-		_, err = c.do(ctx, "put", requestTimeout, clientv3.OpTxn(nil, []clientv3.Op{r.put(info)}, nil))
+		_, err = c.do(ctx, "put", requestTimeout, clientv3.OpTxn(nil, r.put(info), nil))
 		return err
 	})
 	if err != nil {
@@ -211,7 +211,7 @@ func (r *Registration) swap(cond clientv3.Cmp, old clientv3.LeaseID) error {
 	r.mu.Unlock()
 	for {
 		resp, err := r.c.do(r.ctx, "put", requestTimeout, clientv3.OpTxn(
-			[]clientv3.Cmp{cond}, []clientv3.Op{r.put(info)}, []clientv3.Op{clientv3.OpGet(r.key())}))
+			[]clientv3.Cmp{cond}, r.put(info), []clientv3.Op{clientv3.OpGet(r.key())}))
 		if err != nil || resp.Succeeded {
 			return err
 		}
@@ -240,6 +240,10 @@ func outdated(kv *mvccpb.KeyValue, own NodeInfo) bool {
 
 func (r *Registration) key() string { return r.folder + r.id }
 
-func (r *Registration) put(info NodeInfo) clientv3.Op {
-	return clientv3.OpPut(r.key(), mustJSON(info), clientv3.WithLease(r.lease.id))
+func (r *Registration) put(info NodeInfo) []clientv3.Op {
+	ops := []clientv3.Op{clientv3.OpPut(r.key(), mustJSON(info), clientv3.WithLease(r.lease.id))}
+	if info.Cluster.Copies {
+		ops = append(ops, r.c.folders.putCopies(info, r.lease.id)...)
+	}
+	return ops
 }

@@ -81,6 +81,7 @@ func (n *Node) describeCluster() etcdfence.NodeCluster {
 		return etcdfence.NodeCluster{}
 	}
 	c := n.clusterAddresses()
+	c.Copies = true
 	c.StandalonePort, c.Member, c.Etcd = n.cfg.standalonePort(), n.directory.Joined(), n.shard.Etcd()
 	c.MaxMemory, c.Databases, c.ManagedParameters = n.engine.Limits.Memory.Load(), n.cfg.Databases, n.cfg.ManagedParameters
 	return c

@@ -92,7 +92,7 @@ func (n *Node) register(ctx context.Context) error {
 	}
 }
 
-// placementChanged reports whether a change is worth an update. In a sharded cluster, every update goes to all
+// placementChanged reports whether a change is worth an update. In a sharded cluster, an update may go to all
 // nodes and the round-trip time decides nothing, so it waits for another change.
 func (n *Node) placementChanged(was, is etcdfence.NodePlacement) bool {
 	if n.placement.sharded.Load() {

@@ -74,9 +74,11 @@ const (
 	KeyFiles = KeyedLogins
 	// References brought records of forwarded connections that name stored values instead of copying them.
 	References = 14
+	// RegistrationCopies brought the keys in etcd by which a shard hears only of its own progress.
+	RegistrationCopies = 15
 
 	// newest is the last row of table.
-	newest = References
+	newest = RegistrationCopies
 )
 
 var table = []Level{
@@ -94,6 +96,7 @@ var table = []Level{
 	{ShortCursors, "scan cursors that fit in 31 bits"},
 	{KeyedLogins, "login proofs that depend on the data key, files with several master keys"},
 	{References, "references to stored values in the replies of forwarded connections"},
+	{RegistrationCopies, "copies of each node's registration in etcd, which the other nodes watch"},
 }
 
 // Level is a step in what is written.

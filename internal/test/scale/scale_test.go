@@ -16,12 +16,8 @@ import (
 
 var shardsFlag = flag.Int("shards", 30, "the number of shards in TestCostOfAShard")
 
-const (
-	// settle is long enough for a write to be sealed, and for the nodes to read their folders in etcd once more.
-	settle = s3segments.DefaultSegmentAge + 20*time.Second
-	// busySeconds is how long every shard gets one write per second.
-	busySeconds = 3
-)
+// settle is long enough for a write to be sealed, and for the nodes to read their folders in etcd once more.
+const settle = s3segments.DefaultSegmentAge + 20*time.Second
 
 // costs are those of one shard.
 type costs struct {
@@ -36,6 +32,8 @@ func run(t *testing.T, shards int) (result costs) {
 	bubble.Test(t, func(t *testing.T) {
 		c := start(t, shards)
 		c.writeToEveryShard()
+		time.Sleep(warmUp)
+		busySeconds := max(10, shards) // one interval at which nodes read the positions of other shards
 		result.busy = c.measure(func() {
 			for range busySeconds {
 				c.writeToEveryShard()
@@ -45,7 +43,7 @@ func run(t *testing.T, shards int) (result costs) {
 		c.checkServing()
 		c.must(c.client.Close())
 
-		time.Sleep(settle)
+		time.Sleep(settle + time.Duration(busySeconds)*time.Second)
 		result.idle = c.measure(func() { time.Sleep(time.Minute) })
 		result.heapKiB = (liveHeap() - before) / 1024 / float64(shards)
 
@@ -64,10 +62,12 @@ func liveHeap() float64 {
 	return float64(m.HeapAlloc)
 }
 
-func TestIdleCostOfAShardDoesNotGrow(t *testing.T) {
+func TestCostOfAShardDoesNotGrow(t *testing.T) {
 	const few, many = 3, 10
 	const tolerance = 1.25 // for the phases of timers, and for longer names
-	small, large := run(t, few).idle, run(t, many).idle
+	a, b := run(t, few), run(t, many)
+	checkTraffic(t, "busy", a.busy, b.busy)
+	small, large := a.idle, b.idle
 	for unit, got := range large {
 		if got > small[unit]*tolerance {
 			t.Errorf("%s: %.1f with %d shards, but %.1f with %d", unit, small[unit], few, got, many)
@@ -88,4 +88,7 @@ func TestCostOfAShard(t *testing.T) {
 		table += fmt.Sprintf("%-16s %12.1f %12.1f\n", unit, c.idle[unit], c.busy[unit])
 	}
 	t.Logf("%d shards\n%s%-16s %12.0f", *shardsFlag, table, "heap-KiB", c.heapKiB)
+	ten := run(t, 10)
+	checkTraffic(t, "idle", ten.idle, c.idle)
+	checkTraffic(t, "busy", ten.busy, c.busy)
 }

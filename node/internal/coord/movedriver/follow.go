@@ -108,7 +108,7 @@ func (f *follower) take(effect wal.Effect, at int) error {
 // levelOfKeys is the level that a target needs for the effects that it takes from an entry of some level. A move
 // continues while its shards rise one after the other to a level that has no new effects on keys.
 func levelOfKeys(at int) int {
-	if level.IndexFailures <= at && at <= level.References { // the target checks each definition of an index
+	if level.IndexFailures <= at && at <= level.RegistrationCopies { // the target checks each definition of an index
 		return level.Slots
 	}
 	return at
