@@ -3,7 +3,7 @@
 //
 // A job that loads data into memory runs as a child process of the same program (`redoubt snapshot ...`) at a
 // lower priority, and ends with its context. Every job can be retried, and reuses what an earlier attempt has
-// finished.
+// finished. A snapshot's child may run under another control plane (package control/internal/spread).
 //
 // For a point-in-time recovery, a snapshot of that time is created among the source cluster's objects, with
 // the source's encryption keys. It is then downloaded, removed, and imported into the new cluster.
@@ -49,6 +49,7 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/redoubtdb/redoubt/control/internal/spread"
 	"github.com/redoubtdb/redoubt/control/reconcile"
 	"github.com/redoubtdb/redoubt/control/spec"
 	"github.com/redoubtdb/redoubt/etcdfence"
@@ -80,6 +81,8 @@ type Config struct {
 	RetainedBytes int64
 	// SaveState, if set, must succeed before objects are deleted. So a recovery never restores a resource without its data.
 	SaveState func(context.Context) error
+	// Pool spreads snapshots over the control planes. Nil: they run on this machine.
+	Pool *spread.Pool
 }
 
 // Worker is a reconcile.Snapshotter.
@@ -147,7 +150,7 @@ func (w *Worker) Create(ctx context.Context, cluster, name string, progress func
 			return st, fmt.Errorf("create snapshot %s: %w", name, err)
 		}
 		progress("in progress")
-		m, err = w.create(ctx, cluster, name, "--resource", resourceID(resource))
+		m, err = w.create(ctx, w.anywhere(w.needsOfCluster(ctx, repo, cluster)), cluster, name, "--resource", resourceID(resource))
 	}
 	if err != nil {
 		return st, err
@@ -162,11 +165,11 @@ func (w *Worker) Create(ctx context.Context, cluster, name string, progress func
 }
 
 // create has a child make a snapshot.
-func (w *Worker) create(ctx context.Context, cluster, name string, args ...string) (*snapshot.Manifest, error) {
+func (w *Worker) create(ctx context.Context, run runner, cluster, name string, args ...string) (*snapshot.Manifest, error) {
 	if err := w.checkEtcds(ctx, cluster); err != nil {
 		return nil, err
 	}
-	out, err := w.child(ctx, cluster, append(w.withKeys("snapshot", "create", "--name", name, "--json"), args...)...)
+	out, err := run(ctx, cluster, append(w.withKeys("snapshot", "create", "--name", name, "--json"), args...)...)
 	if err != nil {
 		return nil, err
 	}

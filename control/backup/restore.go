@@ -70,7 +70,7 @@ func (w *Worker) saveMoment(ctx context.Context, cluster string, shard int, from
 	if shard != firstShard {
 		args = append(args, "--shard", strconv.Itoa(shard))
 	}
-	m, err := w.create(ctx, from.Cluster, carrier(cluster)+rand.Text(), args...)
+	m, err := w.create(ctx, w.child, from.Cluster, carrier(cluster)+rand.Text(), args...)
 	if err != nil {
 		return nil, err
 	}

@@ -42,7 +42,7 @@ const DefaultTTL = 5 * time.Second
 type Config struct {
 	ID   string // in the election, for people
 	Etcd *clientv3.Client
-	// Backup is what work on clusters' data needs; Etcd, Fence and Logger are set here.
+	// Backup is what work on clusters' data needs; Etcd, Fence, Logger and Pool are set here.
 	Backup backup.Config
 	// Reserved are names of clusters that the API refuses; see api.Config.
 	Reserved []string
@@ -88,6 +88,9 @@ func Open(ctx context.Context, cfg Config) (*Plane, error) {
 	if cfg.State != nil && cfg.Metrics != nil {
 		cfg.Metrics.MustRegister(cfg.State.Collectors()...)
 	}
+	work := cfg.Backup
+	work.Etcd, work.Logger = cfg.Etcd, cfg.Logger
+	cfg.Backup.Pool = backup.NewPool(cfg.ID, work)
 	return &Plane{cfg: cfg, store: resources, fleet: fleet.Open(cfg.Etcd, fleet.Options{Logger: cfg.Logger})}, nil
 }
 
@@ -109,8 +112,13 @@ func (p *Plane) reader() *backup.Reader {
 	return backup.NewReader(data)
 }
 
-// Reconcile campaigns, and works whenever it is elected, until ctx ends.
+// Reconcile campaigns, and works whenever it is elected, until ctx ends. Otherwise it helps with the leader's snapshots.
 func (p *Plane) Reconcile(ctx context.Context) error {
+	var helping sync.WaitGroup
+	defer helping.Wait()
+	helpCtx, stopHelping := context.WithCancel(ctx)
+	defer stopHelping()
+	helping.Go(func() { p.cfg.Backup.Pool.Help(helpCtx) })
 	if p.cfg.State != nil {
 		var saving sync.WaitGroup
 		defer saving.Wait()
@@ -202,6 +210,6 @@ func (p *Plane) driver(f reconcile.Fence, issuer *certs.Issuer) *reconcile.Drive
 			return ok && !parameter.Runtime
 		},
 		Fenced: func(err error) bool { return errors.Is(err, store.ErrFenced) || errors.Is(err, fleet.ErrFenced) },
-		Policy: p.cfg.Policy, Logger: p.cfg.Logger, Metrics: p.cfg.Metrics,
+		Policy: p.cfg.Policy, Logger: p.cfg.Logger, Metrics: p.cfg.Metrics, SpreadsSnapshots: true,
 	})
 }

@@ -42,6 +42,8 @@ type Config struct {
 	Workers int
 	// Jobs is how much long work is done at the same time; default 2.
 	Jobs int
+	// SpreadsSnapshots says that Snapshotter.Create limits the snapshots on each machine, so they do not count against Jobs.
+	SpreadsSnapshots bool
 	// Resync is how often everything is looked at without a reason; default 30 s.
 	Resync time.Duration
 	// Pass bounds the look at one resource and what is done about it; default 15 s.

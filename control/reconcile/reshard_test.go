@@ -131,6 +131,23 @@ func (endlessResharding) Reshard(ctx context.Context, r ReshardRequest) error {
 	return errors.New("interrupted")
 }
 
+func TestSnapshotsDoNotDelayANewCluster(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		d := New(Config{SpreadsSnapshots: true})
+		d.jobs = jobs.NewRunner(t.Context(), 1)
+		for _, kind := range []JobKind{MakeSnapshot, InitializeShard} {
+			d.run(string(kind), StartJob{Key: "job", Kind: kind}, func(ctx context.Context, progress func(string)) (any, error) {
+				progress("started")
+				<-ctx.Done()
+				return nil, nil
+			})
+			if synctest.Wait(); d.observeJobs(string(kind))["job"].Progress != "started" {
+				t.Errorf("%s is queued", kind)
+			}
+		}
+	})
+}
+
 func TestSnapshotRunsDuringAResharding(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		d := New(Config{Shards: endlessResharding{}})

@@ -24,6 +24,8 @@ type Job struct {
 	// Queued makes the job wait for its cluster's other queued jobs, and then for one of the Runner's slots. It is for
 	// work that uses this machine's memory and CPU.
 	Queued bool
+	// Spread marks a queued job that waits for a machine by itself. Such jobs have slots of their own.
+	Spread bool
 	// Resumable says that the job stores its own progress and outcome. Its Progress then carries over to the next
 	// attempt, and the Runner forgets it once it succeeds or is stopped. Any other job stays Done until Forget.
 	Resumable bool

@@ -8,10 +8,14 @@ import (
 	"github.com/redoubtdb/redoubt/internal/base/backoff"
 )
 
+// spreadSlots bounds the requests and clean-ups that jobs with Job.Spread cause on this machine.
+const spreadSlots = 32
+
 // Runner runs jobs until its context ends. It is safe for concurrent use.
 type Runner struct {
 	ctx     context.Context
 	slots   chan struct{} // a semaphore for the queued jobs of all clusters
+	spread  chan struct{} // the same for those with Job.Spread
 	running sync.WaitGroup
 
 	mu       sync.Mutex
@@ -30,7 +34,7 @@ type entry struct {
 
 // NewRunner returns a Runner that runs at most slots queued jobs at a time. To shut it down, cancel ctx and call Wait.
 func NewRunner(ctx context.Context, slots int) *Runner {
-	return &Runner{ctx: ctx, slots: make(chan struct{}, slots), clusters: map[string]*clusterJobs{}}
+	return &Runner{ctx: ctx, slots: make(chan struct{}, slots), spread: make(chan struct{}, spreadSlots), clusters: map[string]*clusterJobs{}}
 }
 
 // Poll calls startDue with a Runner of one slot, at once and then after every interval. It returns when ctx and all
@@ -86,8 +90,12 @@ func (r *Runner) Wait() { r.running.Wait() }
 
 func (r *Runner) attempt(ctx context.Context, j Job, e *entry, turn chan struct{}) (any, error) {
 	if j.Queued {
+		slots := r.slots
+		if j.Spread {
+			slots = r.spread
+		}
 		// The turn comes first, so that one cluster's backlog occupies no slots.
-		for _, semaphore := range []chan struct{}{turn, r.slots} {
+		for _, semaphore := range []chan struct{}{turn, slots} {
 			select {
 			case semaphore <- struct{}{}:
 				defer func() { <-semaphore }()

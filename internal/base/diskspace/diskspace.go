@@ -68,6 +68,22 @@ func Spare(dir string) int64 {
 	return free - reserve
 }
 
+// Free is Spare that also counts the free space of a directory without a reserve.
+func Free(dir string) int64 {
+	var fs syscall.Statfs_t
+	if syscall.Statfs(dir, &fs) != nil {
+		return 0
+	}
+	return min(int64(fs.Bavail)*int64(fs.Bsize), Spare(dir))
+}
+
+// InMemory reports whether the files in a directory take memory.
+func InMemory(dir string) bool {
+	const tmpfsMagic = 0x01021994
+	var fs syscall.Statfs_t
+	return syscall.Statfs(dir, &fs) == nil && fs.Type == tmpfsMagic
+}
+
 // Check refuses size more bytes in a directory if they exceed the budget. Error: syscall.ENOSPC.
 func Check(dir string, size int64) error {
 	dir = cmp.Or(dir, os.TempDir())

@@ -5,9 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"syscall"
 	"time"
 
+	"github.com/redoubtdb/redoubt/internal/base/diskspace"
 	"github.com/redoubtdb/redoubt/internal/base/memlimit"
 	"github.com/redoubtdb/redoubt/node/internal/ops/admin"
 )
@@ -45,14 +45,7 @@ func limitChild(ctx context.Context, child *os.Process, free int64) error {
 }
 
 // TempInMemory reports whether temporary files take memory.
-func TempInMemory() bool { return isTmpfs(os.TempDir()) }
-
-// isTmpfs reports whether the files in a directory take memory.
-func isTmpfs(dir string) bool {
-	const tmpfsMagic = 0x01021994
-	var fs syscall.Statfs_t
-	return syscall.Statfs(dir, &fs) == nil && fs.Type == tmpfsMagic
-}
+func TempInMemory() bool { return diskspace.InMemory(os.TempDir()) }
 
 func exceedsFree(child, nodeGrowth, free int64) bool {
 	return child > 0 && child+nodeGrowth+memoryMargin > free

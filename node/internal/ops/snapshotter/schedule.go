@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"time"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
@@ -151,7 +150,7 @@ const memoryAdvice = "run `redoubt snapshot create` on another machine, add a re
 // Create takes a snapshot from the source that there is memory for. If a merge turns out to need too much,
 // a replica uses its own data.
 func (s *Snapshotter) Create(ctx context.Context, lock *etcdfence.Snapshotter) error {
-	need := autosnap.Need(s.env.DataBytes(), isTmpfs(os.TempDir()))
+	need := autosnap.Need(s.env.DataBytes(), TempInMemory())
 	free := s.FreeMemory()
 	source := autosnap.Choose(need, free, s.env.IsReplica())
 	err := fmt.Errorf("a snapshot needs %s of memory, but only %s are free", admin.Human(uint64(need)), admin.Human(uint64(free)))

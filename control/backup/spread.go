@@ -1,0 +1,76 @@
+package backup
+
+import (
+	"context"
+	"fmt"
+	"os"
+
+	"github.com/redoubtdb/redoubt/control/internal/spread"
+	"github.com/redoubtdb/redoubt/control/reconcile"
+	"github.com/redoubtdb/redoubt/internal/base/diskspace"
+	"github.com/redoubtdb/redoubt/internal/base/memlimit"
+	"github.com/redoubtdb/redoubt/internal/storage/autosnap"
+	"github.com/redoubtdb/redoubt/internal/storage/level"
+	"github.com/redoubtdb/redoubt/node"
+	"github.com/redoubtdb/redoubt/snapshot"
+)
+
+// NewPool returns the Config.Pool of the control plane with an ID. cfg needs no Fence.
+func NewPool(id string, cfg Config) *spread.Pool { return newPool(id, cfg, freeRoom) }
+
+func newPool(id string, cfg Config, free func() spread.Room) *spread.Pool {
+	return spread.New(spread.Config{
+		ID: id, Version: fmt.Sprint(node.Version(), "/", level.Newest), Etcd: cfg.Etcd, Logger: New(cfg).log, Free: free,
+		Execute: func(ctx context.Context, f reconcile.Fence, t spread.Task) ([]byte, error) {
+			// A helper knows neither of a halt nor of a pending restore, so it must not clean up.
+			if len(t.Args) < 2 || t.Args[0] != "snapshot" || t.Args[1] != "create" {
+				return nil, fmt.Errorf("%q does not create a snapshot", t.Args)
+			}
+			fenced := cfg
+			fenced.Fence = f
+			return New(fenced).encrypted(reconcile.Encryption{Keys: t.Keys}).child(ctx, t.Cluster, t.Args...)
+		},
+	})
+}
+
+func freeRoom() spread.Room {
+	free := spread.Room{Memory: memlimit.Free(), Disk: diskspace.Free(os.TempDir())}
+	if diskspace.InMemory(os.TempDir()) {
+		free.Memory /= 2
+		free.Disk = min(free.Disk, free.Memory)
+	}
+	return free
+}
+
+// needsOf estimates what the snapshot of a shard takes.
+func needsOf(d snapshot.Distance) spread.Room {
+	const expansion = 3 // of data in memory, over its files
+	size := d.Data + d.Log
+	return spread.Room{Memory: autosnap.Need(expansion*size, false), Disk: 2 * size}
+}
+
+// runner runs this program for a cluster, and returns what it prints.
+type runner func(ctx context.Context, cluster string, args ...string) ([]byte, error)
+
+// anywhere runs a snapshot on a machine that has room for it.
+func (w *Worker) anywhere(needs spread.Room) runner {
+	if w.cfg.Pool == nil {
+		return w.child
+	}
+	return func(ctx context.Context, cluster string, args ...string) ([]byte, error) {
+		return w.cfg.Pool.Run(ctx, w.cfg.Fence, spread.Task{Cluster: cluster, Args: args, Keys: w.encryption.Keys, Needs: needs})
+	}
+}
+
+// needsOfCluster is needsOf for all shards, which are built one at a time. The child reports what cannot be read here.
+func (w *Worker) needsOfCluster(ctx context.Context, repo *snapshot.Repo, cluster string) spread.Room {
+	var largest snapshot.Distance
+	t, _ := w.cluster(cluster).Topology(ctx)
+	distances, _ := repo.Distances(ctx, t.Members())
+	for _, d := range distances {
+		if d.Data+d.Log > largest.Data+largest.Log {
+			largest = d
+		}
+	}
+	return needsOf(largest)
+}
