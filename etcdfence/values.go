@@ -123,7 +123,8 @@ type NodeInfo struct {
 	LogRetention     string `json:"log_retention,omitempty"`
 	LogRetentionSize int64  `json:"log_retention_size,omitempty"`
 	// SlowReplayFrom is the first entry after the newest snapshot that the node knows, if the log from there on takes
-	// longer to replay than its snapshot-replay-time allows; otherwise 0. A control plane then takes a snapshot.
+	// longer to replay than its snapshot-replay-time allows, or if a BGSAVE is due; otherwise 0.
+	// A control plane then takes a snapshot.
 	SlowReplayFrom uint64 `json:"slow_replay_from,omitempty"`
 	// ObjectStorage is "ok", or "away" while its requests fail; "": it does not share the checks of an idle shard.
 	ObjectStorage string `json:"object_storage,omitempty"`

@@ -74,6 +74,14 @@ func (h host) Committed() (wal.Position, bool) {
 	return at, !h.engine.Uncommitted(at)
 }
 
+// RequestSnapshot implements admin.Node.
+func (h host) RequestSnapshot() (due bool, _ error) {
+	if p := h.leading.Load(); p != nil {
+		return h.snapshotter.Request(p.progress.Executed())
+	}
+	return h.snapshotter.Request(h.engine.AppliedSeq())
+}
+
 // debugLoadTimeout bounds DEBUG LOADAOF, during which nothing else runs.
 const debugLoadTimeout = time.Minute
 

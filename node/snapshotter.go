@@ -96,6 +96,7 @@ func (n *Node) newSnapshotter() *snapshotter.Snapshotter {
 		IsReplica:   func() bool { return n.Role() == RoleReplica && !n.repair.Describe().Disputed },
 		HasReplica:  func() bool { return n.leading.Load() != nil && n.readyReplica() != nil },
 		Logged:      n.logged.Load,
+		Committed:   n.committedSeq,
 		Sealed:      n.sealedUpTo,
 		ReplayAfter: func(seq uint64) time.Duration { return n.engine.Replay.Between(seq, n.committedSeq()) },
 		DataBytes: func() int64 {

@@ -97,6 +97,16 @@ func TestOneSnapshotAtATime(t *testing.T) {
 	}
 }
 
+func TestBGSAVEStartsASnapshot(t *testing.T) {
+	c, dir := snapshotProgram(t, "")
+	client := talk(t, startNode(t, func(cfg *Config) { cfg.Snapshots = c }))
+	client.Expect([2]string{"SET k v", "+OK"}, [2]string{"BGSAVE NOW", "-ERR syntax error"})
+	if got := client.Ask("BGSAVE"); !strings.HasPrefix(got, "+Background saving s") {
+		t.Fatal(got)
+	}
+	eventuallyRan(t, dir, 1)
+}
+
 func infoOf(t *testing.T, n *Node) string {
 	t.Helper()
 	db := redis.NewClient(&redis.Options{Addr: n.Addr(), MaxRetries: -1, DisableIdentity: true})

@@ -4,7 +4,7 @@ package node
 // full name.
 var summaries = map[string]string{
 	"bgrewriteaof":        "Fails: every write is in the log",
-	"bgsave":              "Fails: snapshots are made by redoubt snapshot create",
+	"bgsave":              "Requests a snapshot",
 	"config":              "Commands about parameters of the server",
 	"config|get":          "Returns the values of parameters",
 	"config|help":         "Explains the subcommands",

@@ -3,7 +3,7 @@ package reconcile
 import "github.com/redoubtdb/redoubt/etcdfence"
 
 // slowReplays has, by shard, the latest entry from which a node reports that a replay takes too long.
-// Only nodes can measure that, because they execute the log.
+// Only nodes can measure that, because they execute the log. They report a BGSAVE that is due in the same way.
 type slowReplays map[int]uint64
 
 func slowReplaysOf(nodes []etcdfence.NodeInfo) slowReplays {

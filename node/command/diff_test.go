@@ -149,6 +149,9 @@ func (d *driver) next() [][][]byte {
 	if d.later == nil && (hasLaterOption(r) || slices.ContainsFunc(r, commandtest.ChangedIn74)) {
 		return nil
 	}
+	if setsEntriesRead(r) && (d.later == nil || d.later.build != testenv.Redis8) {
+		return nil // see TestEntriesReadEqualsRedis8
+	}
 	if strings.EqualFold(r[0], "dbsize") || strings.EqualFold(r[0], "scan") {
 		return [][][]byte{d.purge(), raw(r...)}
 	}

@@ -25,6 +25,7 @@ const (
 	errJSONNotStatic  Error = "Err wrong static path"
 	errJSONNotUTF8    Error = "Couldn't parse as UTF-8 string"
 	errJSONNotInteger Error = "Couldn't parse as integer"
+	errJSONOverflow   Error = "ERR numeric overflow"
 
 	errJSONNoArray  = errJSONNoPath + " or not an array"
 	errJSONNoObject = errJSONNoPath + " or not an object"

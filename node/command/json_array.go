@@ -49,8 +49,8 @@ func (c *Ctx) insertJSON(texts [][]byte, position func(n int) int64) (err error)
 		}
 		u.growth, u.argBytes, u.depth = u.growth+values[i].Size(), u.argBytes+len(text)+1, max(u.depth, 1+values[i].Depth())
 	}
-	u.check = func(array jsondoc.Value) error {
-		if i := position(array.Len()); i < 0 || i > int64(array.Len()) {
+	u.check = func(_ jsondoc.Value, array jsonpath.Match) error {
+		if i := position(array.Value.Len()); i < 0 || i > int64(array.Value.Len()) {
 			return Error("ERR index out of bounds")
 		}
 		return nil

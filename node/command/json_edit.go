@@ -147,7 +147,7 @@ type jsonUpdate struct {
 	// The command adds at most growth bytes to a target, and values nested depth deep. Its effects have argBytes.
 	growth, depth, argBytes int
 	// check, if not nil, may refuse the command for a target.
-	check func(jsondoc.Value) error
+	check func(root jsondoc.Value, target jsonpath.Match) error
 	// apply changes the target, whose value is v, and returns the reply for it.
 	apply func(e *jsonEdit, root jsondoc.Editor, at jsondoc.Pointer, v jsondoc.Value) jsonResult
 }
@@ -184,7 +184,7 @@ func (u *jsonUpdate) run(c *Ctx, path []byte, single bool) ([]jsonResult, error)
 	targets = distinct(targets)
 	err = cmp.Or(checkDepth(targets, u.depth), c.checkJSONSize(e.doc.Root().Size()+len(targets)*u.growth))
 	for i := 0; u.check != nil && err == nil && i < len(targets); i++ {
-		err = u.check(targets[i].Value)
+		err = u.check(e.doc.Root(), targets[i])
 	}
 	if err != nil {
 		return nil, err

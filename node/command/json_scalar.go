@@ -2,6 +2,7 @@ package command
 
 import (
 	"math"
+	"math/big"
 	"strings"
 
 	"github.com/redoubtdb/redoubt/internal/data/jsondoc"
@@ -48,8 +49,8 @@ func jsonStrAppend(c *Ctx) error {
 	const longerLength = 4 // the encoding of the length may grow too
 	u := jsonUpdate{accepts: isKind(jsondoc.String), noMatch: errJSONNoPath + " or not a string",
 		growth: len(suffix.Str()) + longerLength, argBytes: len(text),
-		check: func(v jsondoc.Value) error {
-			if c.likeValkey() && (strings.ContainsRune(v.Str(), 0) || strings.ContainsRune(suffix.Str(), 0)) {
+		check: func(_ jsondoc.Value, m jsonpath.Match) error {
+			if c.likeValkey() && (strings.ContainsRune(m.Value.Str(), 0) || strings.ContainsRune(suffix.Str(), 0)) {
 				return errValkeyResult
 			}
 			if suffix.Kind() != jsondoc.String {
@@ -70,15 +71,17 @@ func jsonStrAppend(c *Ctx) error {
 type jsonArithmetic struct {
 	integers func(a, b int64) (int64, bool)
 	floats   func(a, b float64) float64
+	wide     func(result, a, b *big.Int) *big.Int // see calculateWide; it returns nil for an overflow
 }
 
 var (
 	jsonAdd = jsonArithmetic{
 		func(a, b int64) (int64, bool) { return a + b, (a+b > a) == (b > 0) },
 		func(a, b float64) float64 { return a + b },
+		(*big.Int).Add,
 	}
-	jsonMultiply = jsonArithmetic{multiplyInts, func(a, b float64) float64 { return a * b }}
-	jsonPower    = jsonArithmetic{powerOfInt, math.Pow}
+	jsonMultiply = jsonArithmetic{multiplyInts, func(a, b float64) float64 { return a * b }, (*big.Int).Mul}
+	jsonPower    = jsonArithmetic{powerOfInt, math.Pow, widePower}
 )
 
 func multiplyInts(a, b int64) (int64, bool) {
@@ -110,7 +113,7 @@ func (op jsonArithmetic) calculate(a, b jsondoc.Value) (jsondoc.Value, error) {
 		if n, ok := op.integers(x, y); ok {
 			return jsondoc.NewInt(n), nil
 		}
-		return a, Error("ERR numeric overflow")
+		return a, errJSONOverflow
 	}
 	f := op.floats(a.Float(), b.Float())
 	if math.IsInf(f, 0) || math.IsNaN(f) {
@@ -125,21 +128,26 @@ func (op jsonArithmetic) run(c *Ctx) error {
 	if err != nil {
 		return err
 	}
-	calculate := func(v jsondoc.Value) (jsondoc.Value, error) {
+	var arrays integerArrays
+	calculate := func(root jsondoc.Value, at jsondoc.Pointer, v jsondoc.Value) (jsondoc.Value, error) {
 		if c.likeValkey() {
 			return op.calculateLikeValkey(v, operand, c.Cmd.Name == "json.numincrby")
 		}
-		return op.calculate(v, operand)
+		result, err := op.calculate(v, operand)
+		if (err != nil || result.Kind() == jsondoc.Float) && v.Kind() == jsondoc.Integer && operand.Kind() == jsondoc.Integer && arrays.hold(root, at) {
+			return op.calculateWide(v, operand)
+		}
+		return result, err
 	}
 	const numberSize = 11 // the most that a number takes
 	u := jsonUpdate{accepts: jsondoc.Value.IsNumber, noMatch: errJSONNoPath + " or does not contains a number",
 		growth: numberSize, argBytes: numberSize,
-		check: func(v jsondoc.Value) error {
-			_, err := calculate(v)
+		check: func(root jsondoc.Value, m jsonpath.Match) error {
+			_, err := calculate(root, m.At, m.Value)
 			return err
 		},
 		apply: func(e *jsonEdit, root jsondoc.Editor, at jsondoc.Pointer, v jsondoc.Value) jsonResult {
-			v, _ = calculate(v) // check has passed
+			v, _ = calculate(*root.Value, at, v) // check has passed
 			root.Set(at, v)
 			e.effect(wordJSONSET, at, v.Append(nil))
 			return jsonResult{v, true}

@@ -135,11 +135,11 @@ func (e *jsonEdit) size() int {
 	return e.doc.Root().Size()
 }
 
-// assign sets the targets, of which none is inside another. It reports whether all were set: in JSON.MSET, an
-// earlier assignment may have removed the place of one.
-func (a *jsonAssignment) assign() (all bool) {
+// assign sets the targets, of which none is inside another. It skips those whose place an earlier assignment of
+// JSON.MSET has removed.
+func (a *jsonAssignment) assign() {
 	if len(a.targets) == 0 {
-		return false
+		return
 	}
 	if a.doc == nil {
 		// Only a document that enters the keyspace as a small container is stored inline.
@@ -147,12 +147,10 @@ func (a *jsonAssignment) assign() (all bool) {
 		a.c.db().SetObject(a.key, a.doc)
 	}
 	a.planEffects(a.targets, len(a.text))
-	all = true
 	a.doc.Change(func(root jsondoc.Editor) {
 		for i, m := range a.targets {
 			switch {
 			case !hasPlace(*root.Value, m.At):
-				all = false
 				continue
 			case i == len(a.targets)-1:
 				root.Set(m.At, a.value)
@@ -163,7 +161,6 @@ func (a *jsonAssignment) assign() (all bool) {
 		}
 	})
 	a.finish()
-	return all
 }
 
 // hasPlace reports whether a location exists or is a new member of an object.
@@ -214,7 +211,8 @@ func (a *jsonAssignment) set() error {
 	if err := a.c.checkJSONSize(a.size() + added - replaced); err != nil {
 		return err
 	}
-	a.c.okOrNull(a.assign())
+	a.assign()
+	a.c.okOrNull(len(a.targets) > 0)
 	return nil
 }
 
@@ -249,13 +247,12 @@ func jsonMSet(c *Ctx) (err error) {
 		}
 		all, sizes[string(a.key)] = append(all, a), size+added
 	}
-	ok := true
 	for _, a := range all {
 		ref, _ := c.db().Lookup(a.key) // an earlier assignment may have created it
 		a.doc = ref.JSON()
-		ok = a.assign() && ok
+		a.assign()
 	}
-	c.okOrNull(ok)
+	c.Out.OK()
 	return nil
 }
 

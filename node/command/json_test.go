@@ -143,7 +143,7 @@ func TestJSONReplies(t *testing.T) {
 		JSON.CLEAR k $.a[*] -> :1
 		JSON.MSET k $.n 1 j $.a 1 -> -ERR new objects must be created at the root
 		JSON.MSET k $.n 1 j $ [] j . [1] -> +OK
-		JSON.MSET k $.o 1 k $.o.a 2 -> $-1
+		JSON.MSET k $.o 1 k $.o.a 2 -> +OK
 		PEXPIRE j 100 -> :1
 		JSON.SET j $ [2] -> +OK
 		COPY j c -> :1
@@ -166,6 +166,18 @@ func TestJSONReplies(t *testing.T) {
 		JSON.TYPE k $[ -> -ERR Error occurred at position 2, expected an index, a quoted name, a slice, '*' or '?'
 		JSON.NUMINCRBY k .a[*] 1 -> *4 :2 ,3.5 _ _
 		JSON.ARRPOP k FORMAT EXPAND $.a -> *1 %1 b #t`)
+}
+
+func TestJSONArraysOfIntegersStayExact(t *testing.T) {
+	newJSONSubject(t, 2).converse(`
+		JSON.SET k $ {"a":[9223372036854775808,9223372036854775807],"n":9223372036854775807} -> +OK
+		JSON.NUMINCRBY k $.a[*] 1 -> [9223372036854775809,9223372036854775808]
+		JSON.NUMINCRBY k a[0] -9223372036854775807 -> 2
+		JSON.NUMPOWBY k a[0] 9999999999 -> -ERR numeric overflow
+		JSON.NUMPOWBY k a[0] 63 -> 9223372036854775808
+		JSON.NUMMULTBY k a[1] 2 -> -ERR numeric overflow
+		JSON.NUMMULTBY k a[1] -1 -> -9223372036854775808
+		JSON.NUMINCRBY k n 1 -> -ERR numeric overflow`)
 }
 
 func TestJSONDelOfAnOlderServerKeepsTheKey(t *testing.T) {

@@ -65,6 +65,15 @@ func (g *groupOptions) parse(c *Ctx) (ok bool) {
 	return true
 }
 
+// entriesRead is ENTRIESREAD, for a client at most the number of entries that the stream has ever had. Earlier logs
+// and other servers can have more.
+func (g *groupOptions) entriesRead(c *Ctx, s *keyspace.Stream) int64 {
+	if g.read > 0 && uint64(g.read) > s.EntriesAdded() && !c.timeless() {
+		return int64(s.EntriesAdded())
+	}
+	return g.read
+}
+
 // groupStream is the stream that XGROUP names, nil when it is absent and may be made;
 // otherwise an error has been answered.
 func (c *Ctx) groupStream(make bool) (s *keyspace.Stream, ok bool) {
@@ -130,7 +139,7 @@ func cmdXGroupCreate(c *Ctx) {
 		s = c.KS.NewStream()
 		c.db().SetObject(key, s)
 	}
-	g, created := s.CreateGroup(name, id, o.read)
+	g, created := s.CreateGroup(name, id, o.entriesRead(c, s))
 	if !created {
 		c.Error("BUSYGROUP Consumer Group name already exists")
 		return
@@ -140,7 +149,7 @@ func cmdXGroupCreate(c *Ctx) {
 	if made {
 		effect = append(effect, wordMKSTREAM)
 	}
-	c.endEffect(append(effect, wordENTRIESREAD, c.digits(o.read)), true)
+	c.endEffect(append(effect, wordENTRIESREAD, c.digits(g.EntriesRead())), true)
 	c.Changed(EventStream, "xgroup-create", key)
 	c.Out.OK()
 }
@@ -162,7 +171,7 @@ func cmdXGroupSetID(c *Ctx) {
 	if !ok {
 		return
 	}
-	g.SetLastID(id, o.read)
+	g.SetLastID(id, o.entriesRead(c, s))
 	c.effectGroupID(c.Args[2], g)
 	c.Changed(EventStream, "xgroup-setid", c.Args[2])
 	c.Out.OK()

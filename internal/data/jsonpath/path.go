@@ -20,6 +20,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"unicode/utf8"
 
 	"github.com/redoubtdb/redoubt/internal/data/jsondoc"
@@ -74,6 +75,16 @@ const (
 //
 // Errors: ErrTooLong, jsondoc.ErrNotUTF8, or a *SyntaxError.
 func Parse[Text string | []byte](text Text) (*Path, error) { return parse([]byte(text), false) }
+
+// ParseAttribute is Parse for the paths of a search index, where $name is short for $.name.
+func ParseAttribute(text string) (*Path, error) {
+	if name, ok := strings.CutPrefix(text, "$"); ok && IsLegacy([]byte(text)) {
+		if p, err := Parse("$." + name); err == nil {
+			return p, nil
+		}
+	}
+	return Parse(text)
+}
 
 func parse(text []byte, valkey bool) (*Path, error) {
 	if !utf8.Valid(text) {

@@ -64,11 +64,12 @@ type Why string
 
 // The reasons that there are.
 const (
-	NotDue  Why = ""
-	TooLong Why = "the log since the newest snapshot is too long"
-	TooMany Why = "too many segments were sealed since the newest snapshot"
-	TooSlow Why = "the log since the newest snapshot takes too long to replay"
-	TooOld  Why = "the newest snapshot is too old"
+	NotDue    Why = ""
+	TooLong   Why = "the log since the newest snapshot is too long"
+	TooMany   Why = "too many segments were sealed since the newest snapshot"
+	TooSlow   Why = "the log since the newest snapshot takes too long to replay"
+	TooOld    Why = "the newest snapshot is too old"
+	Requested Why = "a client has sent BGSAVE"
 )
 
 // Due tells why a node should make a snapshot now, if it should.

@@ -119,7 +119,7 @@ func TestRefusals(t *testing.T) {
 		"FT.SEARCH books * SORTBY nosuch", "-Property `nosuch` not loaded nor in schema",
 		"FT.SEARCH books * LIMIT 1 1000000", "-LIMIT exceeds maximum of 1000000",
 		"FT.SEARCH books «*=>[KNN 1 @v $q]» PARAMS 2 q short DIALECT 2", "-Error parsing vector similarity query: query vector blob size (5)…",
-		"FT.SEARCH books "+strings.Repeat("(", 100), "-ERR a query may be nested 64 levels deep",
+		"FT.SEARCH books "+strings.Repeat("(", 2000), "-ERR a query may be nested 1024 levels deep",
 		"FT.SEARCH books "+strings.Repeat("x|", 10_000)+"x", "-ERR a query may have 10000 terms",
 		"FT.SEARCH books "+strings.Repeat("x", 128<<10+1), "-ERR a query may have 131072 bytes",
 		"FT._LIST", "[books]",
@@ -267,4 +267,14 @@ func TestKeyPatterns(t *testing.T) {
 	c.expect("AUTH split x", "OK", "FT.SEARCH i * NOCONTENT", "[1 d:7]", "FT.AGGREGATE i *", "-NOPERM…")
 	c.expect("AUTH all x", "OK", "FT.SEARCH i * LIMIT 0 0", "[30]", "FT.INFO i", "[index_name i …", "FT.CURSOR READ i "+cursor, "-Cursor not found…",
 		"FT.DROPINDEX i DD", "-NOPERM…", "FT.SEARCH i * LIMIT 0 0", "[30]")
+}
+
+func TestAThousandNestedAlternatives(t *testing.T) {
+	c, _ := newPrimary(t)
+	c.fill(8)
+	query := "@t:{t1}"
+	for i := range 1000 {
+		query = fmt.Sprintf("(%s | @t:{t%d})", query, 3+i)
+	}
+	c.expect(createFilled, "OK", "FT.SEARCH i «"+query+"» LIMIT 0 0 DIALECT 2", "[4]", "FT.EXPLAIN i «"+query+"»", "UNION {…")
 }

@@ -140,3 +140,14 @@ func TestSummariesShowEachState(t *testing.T) {
 		want(c, step.state, step.documents)
 	}
 }
+
+func TestJSONTagsKeepTheirSpaces(t *testing.T) {
+	c, _ := newPrimary(t)
+	c.expect("FT.CREATE i ON JSON SCHEMA $.t AS whole TAG $.t AS split TAG SEPARATOR ,", "OK", `JSON.SET k $ «{"t":"red "}»`, "OK",
+		"FT.SEARCH i @whole:{red} NOCONTENT", "[0]", `FT.SEARCH i «@whole:{red\ }» NOCONTENT`, "[1 k]", "FT.SEARCH i @split:{red} NOCONTENT", "[1 k]")
+}
+
+func TestAttributePathWithoutADot(t *testing.T) {
+	c, _ := newPrimary(t)
+	c.expect("FT.CREATE i ON JSON SCHEMA $t AS t TAG", "OK", `JSON.SET k $ {"t":"red","n":1}`, "OK", "FT.SEARCH i @t:{red} RETURN 1 $n", "[1 k [$n 1]]")
+}

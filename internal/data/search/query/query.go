@@ -10,8 +10,8 @@ import "github.com/redoubtdb/redoubt/internal/data/search/vector"
 const (
 	// MaxLength bounds the bytes of a query, and separately those of the parameters that it uses as words, tags or numbers.
 	MaxLength = 128 << 10
-	// MaxDepth bounds the nesting of parentheses and operators.
-	MaxDepth = 64
+	// MaxDepth bounds the nesting of parentheses and operators. RedisVL nests one level for each alternative.
+	MaxDepth = 1024
 	// MaxTerms bounds the words, tags and other conditions.
 	MaxTerms = 10_000
 )

@@ -88,7 +88,7 @@ func (f *Field) readPath(a *Args, json bool) {
 		return
 	}
 	var err error
-	if f.Path, err = jsonpath.Parse(f.Identifier); err != nil {
+	if f.Path, err = jsonpath.ParseAttribute(f.Identifier); err != nil {
 		a.Fail("Invalid JSONPath '%.100s' in attribute '%.100s': %v", f.Identifier, f.Name, err)
 	}
 }

@@ -44,12 +44,16 @@ func (s *Stats) known(cmd *command.Command) *Command {
 	return nil
 }
 
-// ErrorReply counts an error reply by the first word of it.
+// ErrorReply counts an error reply by its first word. It counts as ERR if that cannot be the name of a field in INFO,
+// as in "books: no such index".
 func (s *Stats) ErrorReply(reply []byte) {
 	s.ErrorReplies++
 	name := reply[1:]
 	if i := bytes.IndexAny(name, " \r"); i >= 0 {
 		name = name[:i]
+	}
+	if bytes.ContainsFunc(name, func(r rune) bool { return r < ' ' || r > '~' || strings.ContainsRune(":,=#", r) }) {
+		name = []byte("ERR")
 	}
 	if _, known := s.errors[string(name)]; known || len(s.errors) < maxErrorNames {
 		if s.errors == nil {

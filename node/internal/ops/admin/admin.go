@@ -1,5 +1,5 @@
 // Package admin implements the commands that inspect and administer a node: INFO, ROLE, WAIT,
-// MEMORY, DEBUG and SNAPSHOT, and those of Redis that have no use here, such as BGSAVE.
+// MEMORY, DEBUG, BGSAVE and SNAPSHOT, and those of Redis that have no use here, such as SAVE.
 //
 // It owns the state that only these commands need. What it reports of the node's lifecycle it
 // gets as plain values through the Node interface, and it takes no part in that lifecycle.
@@ -34,6 +34,8 @@ type Node interface {
 	Details(field func(name string, value any), v *engine.View)
 	// Setting returns what CONFIG GET answers for a name.
 	Setting(name string) string
+	// RequestSnapshot asks for a snapshot of all that was executed, and reports whether it is due at once.
+	RequestSnapshot() (due bool, _ error)
 	// Rebuild loads the data from storage, once all that was executed is there. The engine's lock is held.
 	Rebuild() (*keyspace.Keyspace, error)
 	// Committed returns the position of the data; false while something that was executed is not
@@ -80,7 +82,7 @@ func (a *Admin) Wait() { a.background.Wait() }
 
 // Rows are the commands of this package.
 func Rows() []*command.Command {
-	return slices.Concat(infoRows(), replicationRows(), debugRows(), memoryRows(), snapshotRows(), elsewhereRows())
+	return slices.Concat(infoRows(), replicationRows(), debugRows(), memoryRows(), snapshotRows(), bgsaveRows(), elsewhereRows())
 }
 
 func of(x *command.Ctx) *Admin { return engine.Of(x).Host().(Node).Admin() }

@@ -13,7 +13,6 @@ import (
 // elsewhere is what to do instead of a command, by its name.
 var elsewhere = map[string]string{
 	"save":         "snapshots are made by `redoubt snapshot create`",
-	"bgsave":       "snapshots are made by `redoubt snapshot create`",
 	"bgrewriteaof": "every write is already in the log; `redoubt snapshot gc` removes old parts of it",
 	"replicaof":    "nodes find their primary through etcd; use `redoubt failover` to change it",
 	"slaveof":      "nodes find their primary through etcd; use `redoubt failover` to change it",
@@ -45,7 +44,6 @@ func elsewhereRows() []*command.Command {
 	migrate.GetKeys, migrate.Secret = migratedKeys, migrateSecret
 	return []*command.Command{
 		row("save", "1.0.0", 1, files|command.NoMulti),
-		row("bgsave", "1.0.0", -1, files),
 		row("bgrewriteaof", "1.0.0", 1, files),
 		row("replicaof", "5.0.0", 3, files|command.Stale),
 		row("slaveof", "1.0.0", 3, files|command.Stale),

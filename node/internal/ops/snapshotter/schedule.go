@@ -64,7 +64,7 @@ func (s *Snapshotter) mayBeDue() bool {
 
 // isMine reports whether this node should make a snapshot that is due.
 func (s *Snapshotter) isMine(why autosnap.Why) bool {
-	if why == autosnap.NotDue || !s.env.HasReplica() {
+	if why == autosnap.NotDue || why == autosnap.Requested || !s.env.HasReplica() { // replicas do not know of a request
 		s.overdue = time.Time{}
 		return why != autosnap.NotDue
 	}
@@ -76,6 +76,9 @@ func (s *Snapshotter) isMine(why autosnap.Why) bool {
 
 // due is the decision on what is known now.
 func (s *Snapshotter) due() autosnap.Why {
+	if s.requestDue(s.seen.Newest, s.seen.Seq, s.seen.Data) {
+		return autosnap.Requested
+	}
 	l := autosnap.Log{
 		Bytes: s.seen.Log + int64(s.env.Logged()-s.logged), Segments: s.seen.Segments, Data: s.seen.Data,
 		Replay: s.env.ReplayAfter(s.seen.Seq), Age: time.Since(s.cfg.Started), Others: s.env.HasReplica(),

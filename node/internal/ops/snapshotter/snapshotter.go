@@ -61,6 +61,7 @@ type Env struct {
 	HasReplica func() bool // the node is the primary, and a replica follows it
 
 	Logged      func() uint64                  // payload bytes that the node has appended or applied
+	Committed   func() uint64                  // the last committed entry that the node has
 	Sealed      func() uint64                  // the last entry known to be in a segment
 	ReplayAfter func(seq uint64) time.Duration // estimated time to replay the committed entries after seq
 
@@ -89,7 +90,8 @@ type Snapshotter struct {
 	failedAt time.Time // the last one
 	overdue  time.Time // since when a snapshot is due that a replica should take; zero: none is
 
-	since     atomic.Int64 // when the running snapshot began, in Unix ns; 0: none is running
+	requested atomic.Uint64 // the entry that a snapshot should include, see Request
+	since     atomic.Int64  // when the running snapshot began, in Unix ns; 0: none is running
 	made      atomic.Uint64
 	failed    atomic.Uint64
 	lastError atomic.Pointer[string] // nil: the last attempt did not fail

@@ -7,7 +7,7 @@ import (
 	"github.com/redoubtdb/redoubt/node/internal/ops/admin"
 )
 
-const byNodes = "nodes"
+const byNodes, byNobody = "nodes", "nobody"
 
 // TakenBy says what takes the shard's automatic snapshots: "nodes", "control plane" or "nobody".
 func (s *Snapshotter) TakenBy() string {
@@ -15,7 +15,7 @@ func (s *Snapshotter) TakenBy() string {
 	case s.cfg.Managed:
 		return "control plane" // which tracks them as resources, and keeps to the cluster's window
 	case s.cfg.Program == "", s.env.Settings().LogPercentage == 0:
-		return "nobody"
+		return byNobody
 	}
 	return byNodes
 }
@@ -71,7 +71,7 @@ func (s *Snapshotter) ReplayTime() time.Duration {
 // SlowReplayFrom is etcdfence.NodeInfo.SlowReplayFrom.
 func (s *Snapshotter) SlowReplayFrom() uint64 {
 	l, limit := s.listed.Load(), autosnap.ReplayLimit(s.cfg.ReplayTime)
-	if l == nil || !limit.Reached(s.env.ReplayAfter(l.base.Position.Seq), l.base.RDB.Size) {
+	if l == nil || !limit.Reached(s.env.ReplayAfter(l.base.Position.Seq), l.base.RDB.Size) && !s.requestDue(l.manifest, l.base.Position.Seq, l.base.RDB.Size) {
 		return 0
 	}
 	return l.base.Position.Seq + 1

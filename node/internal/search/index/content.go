@@ -26,7 +26,7 @@ func (v *View) Source(name string) (Source, error) {
 	if !v.Schema().JSON || !strings.HasPrefix(name, "$") {
 		return Source{field: []byte(name)}, nil
 	}
-	path, err := jsonpath.Parse(name)
+	path, err := jsonpath.ParseAttribute(name)
 	if err != nil {
 		return Source{}, schema.Replyf("Invalid JSONPath '%.100s': %v", name, err)
 	}

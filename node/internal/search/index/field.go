@@ -197,7 +197,7 @@ func (f *field) addTerms(x *Index, id uint32, values []string, from int) []uint3
 		}
 		switch {
 		case f.Type == schema.Tag && f.Separator == "":
-			add(f.tag(strings.TrimFunc(s, text.IsSpace)))
+			add(f.tag(s))
 		case f.Type == schema.Tag:
 			for tag := range strings.SplitSeq(s, f.Separator) {
 				add(f.tag(strings.TrimFunc(tag, text.IsSpace)))
