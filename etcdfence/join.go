@@ -98,6 +98,8 @@ func checkAlike(n, member NodeInfo) error {
 		return fmt.Errorf("only one of the nodes %s and %s has an encryption key: give both the same encryption-key", n.ID, member.ID)
 	case member.Encryption.Snapshots && !n.Encryption.Snapshots:
 		return fmt.Errorf("node %s encrypts its snapshots and node %s does not: restart it with encrypt-snapshots", member.ID, n.ID)
+	case n.Dialect.Valkey != member.Dialect.Valkey:
+		return fmt.Errorf("only one of the nodes %s and %s has module-dialect valkey: give both the same setting", n.ID, member.ID)
 	case a.ManagedParameters != b.ManagedParameters:
 		return fmt.Errorf("only one of the nodes %s and %s has managed-parameters: give both the same setting", n.ID, member.ID)
 	}

@@ -119,6 +119,7 @@ type NodeInfo struct {
 	Upgrade     NodeUpgrade    `json:"upgrade,omitzero"`
 	Repair      NodeRepair     `json:"repair,omitzero"`
 	Memory      NodeMemory     `json:"memory,omitzero"`
+	Dialect     NodeDialect    `json:"dialect,omitzero"`
 	// LogRetention and LogRetentionSize are its settings of those names; "": of a version without them.
 	LogRetention     string `json:"log_retention,omitempty"`
 	LogRetentionSize int64  `json:"log_retention_size,omitempty"`
@@ -239,4 +240,10 @@ func mustJSON(v any) string {
 		panic(fmt.Sprintf("etcdfence: encode %T: %v", v, err))
 	}
 	return string(b)
+}
+
+// NodeDialect is a node's module-dialect. The zero NodeDialect is Redis's.
+type NodeDialect struct {
+	Valkey   bool `json:"valkey,omitempty"`
+	Mismatch bool `json:"mismatch,omitempty"` // a client library of Valkey has used Redis's in the last hour
 }

@@ -106,6 +106,7 @@ type Config struct {
 	ReplicaFreshReads  bool   `setting:"replica-fresh-reads"`
 	ResumeConnections  string `setting:"resume-connections"`
 	StandbyDisconnect  string `setting:"standby-disconnect"`
+	ModuleDialect      string `setting:"module-dialect"`
 	IOThreads          int    `setting:"io-threads"`
 	NoEventLoops       bool   `setting:"no-event-loops"`
 	EnableDebugCommand string `setting:"enable-debug-command"`

@@ -114,6 +114,7 @@ var bindings = map[string]binding{
 		func(s *settings) string { return config.FormatSizeOrPercent(s.ClientShare.Load()) }),
 	"client-output-buffer-limit": {get: getOutputLimits, set: setOutputLimits},
 	"client-query-buffer-limit":  atomicInt(func(s *settings) *atomic.Int64 { return &s.Engine.Query }),
+	dialectParameter:             {get: getDialect, set: setDialect},
 	"proto-max-bulk-len":         atomicInt(func(s *settings) *atomic.Int64 { return &s.Engine.Bulk }),
 	"timeout":                    atomicInt(func(s *settings) *atomic.Int64 { return &s.Timeout }),
 	"tcp-keepalive":              atomicInt(func(s *settings) *atomic.Int64 { return &s.TCPKeepAlive }),

@@ -225,6 +225,8 @@ var sections = []section{
 			Help:    "limits on unread replies for each class of client; a client is disconnected at the hard limit, or after the seconds above the soft limit"},
 		{Name: "client-query-buffer-limit", Kind: Size(1<<20, 1<<30), Default: "1gb", Places: Runtime | Group,
 			Help: "maximum amount of unprocessed input from one client"},
+		{Name: "module-dialect", Kind: oneOf("redis", "valkey"), Default: "redis", Places: Node | DevFlag | DevConf | Runtime | Group,
+			Help: "whose replies, errors and semantics the JSON and search commands follow: redis, or valkey for GLIDE and other clients of Valkey or MemoryDB"},
 		{Name: "proto-max-bulk-len", Kind: Size(1<<20, 512<<20), Default: "512mb", Places: Runtime | Group, Help: "maximum length of one string"},
 		{Name: "timeout", Kind: count, Default: "0", Places: Runtime | Group, Help: "seconds after which an idle connection is closed; 0 disables this"},
 		{Name: "tcp-keepalive", Kind: count, Default: "300", Places: Runtime | Group, Help: "TCP keepalive interval in seconds; 0 disables keepalives"},

@@ -83,6 +83,10 @@ type Ctx struct {
 	// though in mode Primary it has effects.
 	Foreign bool
 
+	// Valkey: the client expects the JSON and search commands of Valkey (module-dialect). Effects and
+	// Foreign commands do not depend on it.
+	Valkey bool
+
 	// Script: a script has called the command.
 	Script bool
 

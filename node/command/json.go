@@ -10,22 +10,25 @@ import (
 	"github.com/redoubtdb/redoubt/node/resp"
 )
 
-// The JSON commands follow RedisJSON 8.8. Their effects are JSON commands whose path is the text of a
-// jsondoc.Pointer, so that replaying the log never evaluates a path.
+// The JSON commands follow RedisJSON 8.8, or valkey-json (json_dialect.go). Their effects are JSON commands whose path is
+// the text of a jsondoc.Pointer, so that replaying the log never evaluates a path.
 
 // EventModule is the class of the notifications of JSON commands.
 const EventModule EventClass = 'd'
 
 // RedisJSON's errors. Some have no code.
 const (
-	errJSONWrongType  Error = "WRONGTYPE Existing key has wrong Redis type"
-	errJSONNoKey      Error = "ERR could not perform this operation on a key that doesn't exist"
-	errJSONNoPath     Error = "ERR Path does not exist"
-	errJSONNotRoot    Error = "ERR new objects must be created at the root"
-	errJSONNotStatic  Error = "Err wrong static path"
-	errJSONNotUTF8    Error = "Couldn't parse as UTF-8 string"
-	errJSONNotInteger Error = "Couldn't parse as integer"
-	errJSONOverflow   Error = "ERR numeric overflow"
+	errJSONWrongType   Error = "WRONGTYPE Existing key has wrong Redis type"
+	errJSONNoKey       Error = "ERR could not perform this operation on a key that doesn't exist"
+	errJSONNoPath      Error = "ERR Path does not exist"
+	errJSONNotRoot     Error = "ERR new objects must be created at the root"
+	errJSONNotStatic   Error = "Err wrong static path"
+	errJSONNotUTF8     Error = "Couldn't parse as UTF-8 string"
+	errJSONNotInteger  Error = "Couldn't parse as integer"
+	errJSONOverflow    Error = "ERR numeric overflow"
+	errJSONOutOfBounds Error = "ERR index out of bounds"
+	errJSONOperand     Error = "ERR bad input number"
+	errJSONNotFinite   Error = "ERR result is not a number"
 
 	errJSONNoArray  = errJSONNoPath + " or not an array"
 	errJSONNoObject = errJSONNoPath + " or not an object"
@@ -55,6 +58,9 @@ func jsonRows() []*Command {
 	mget.KeySpecs = []KeySpec{Keys(1, -2, 1, KeyRO|KeyAccess)}
 	memory := row("memory", "1.0.0", -3, ReadOnly, jsonDebugMemory, "Returns the memory that JSON values use")
 	memory.KeySpecs = []KeySpec{Key(2, KeyRO)}
+	fields := row("fields", "1.0.0", -3, ReadOnly, jsonDebugFields.debug, "Counts the values in JSON values")
+	depth := row("depth", "1.0.0", 3, ReadOnly, jsonDebugDepth.debug, "Returns the length of the longest path in a JSON document")
+	fields.KeySpecs, depth.KeySpecs = []KeySpec{Key(2, KeyRO|KeyAccess)}, []KeySpec{Key(2, KeyRO|KeyAccess)}
 	for _, cmd := range []*Command{set, merge, mset, memory} {
 		readsWithFilter(cmd)
 	}
@@ -66,7 +72,7 @@ func jsonRows() []*Command {
 		row("json.del", "1.0.0", -2, Write, jsonDel, "Deletes JSON values"),
 		row("json.forget", "1.0.0", -2, Write, jsonDel, "Deletes JSON values"),
 		row("json.clear", "2.0.0", -2, Write, jsonClear, "Empties JSON arrays and objects, and sets numbers to 0"),
-		row("json.toggle", "2.0.0", 3, Write, jsonToggle, "Negates JSON booleans"),
+		row("json.toggle", "2.0.0", -2, Write, jsonToggle, "Negates JSON booleans"),
 		row("json.numincrby", "1.0.0", 4, Write, jsonAdd.run, "Adds to JSON numbers"),
 		row("json.nummultby", "1.0.0", 4, Write, jsonMultiply.run, "Multiplies JSON numbers"),
 		row("json.numpowby", "2.0.0", 4, Write, jsonPower.run, "Raises JSON numbers to a power"),
@@ -81,9 +87,10 @@ func jsonRows() []*Command {
 		row("json.objkeys", "1.0.0", -2, ReadOnly, jsonObjKeys.run, "Returns the names in JSON objects"),
 		row("json.objlen", "1.0.0", -2, ReadOnly, jsonObjLen.run, "Counts the members of JSON objects"),
 		{Name: "json.debug", Summary: "Inspects JSON documents", Group: "json", Since: "1.0.0", Arity: -2, Categories: CatJSON, Sub: []*Command{
-			memory,
+			memory, fields, depth,
 			{Name: "help", Summary: "Explains the subcommands", Since: "1.0.0", Arity: 2, Flags: ReadOnly, Categories: CatJSON, Handler: func(c *Ctx) {
-				c.Out.BulkStrings([]string{"MEMORY <key> [path] - reports memory usage", "HELP                - this message"})
+				c.Out.BulkStrings([]string{"MEMORY <key> [path] - reports memory usage", "FIELDS <key> [path] - counts values",
+					"DEPTH <key>         - reports the longest path's length", "HELP                - this message"})
 			}},
 		}},
 	}
@@ -96,7 +103,9 @@ func jsonHandler(run func(*Ctx) error) func(*Ctx) {
 			c.NeedsLevel(level.JSON)
 			return
 		}
-		if err := run(c); err != nil {
+		if err := run(c); err != nil && c.valkeyClient() {
+			c.Error(valkeyError(err))
+		} else if err != nil {
 			c.Error(jsonError(err))
 		}
 	}

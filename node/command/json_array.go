@@ -41,7 +41,7 @@ func jsonArrInsert(c *Ctx) error {
 
 // insertJSON inserts values into each array, at a position that depends on its length.
 func (c *Ctx) insertJSON(texts [][]byte, position func(n int) int64) (err error) {
-	u := jsonUpdate{accepts: isKind(jsondoc.Array), noMatch: errJSONNoArray}
+	u := jsonUpdate{kind: jsondoc.Array, noMatch: errJSONNoArray}
 	values := make([]jsondoc.Value, len(texts))
 	for i, text := range texts {
 		if values[i], err = jsondoc.Parse(text); err != nil {
@@ -51,7 +51,7 @@ func (c *Ctx) insertJSON(texts [][]byte, position func(n int) int64) (err error)
 	}
 	u.check = func(_ jsondoc.Value, array jsonpath.Match) error {
 		if i := position(array.Value.Len()); i < 0 || i > int64(array.Value.Len()) {
-			return Error("ERR index out of bounds")
+			return errJSONOutOfBounds
 		}
 		return nil
 	}
@@ -85,13 +85,13 @@ func jsonArrPop(c *Ctx) (err error) {
 	switch {
 	case len(c.Args) > next+2:
 		return wrongArity(c.Cmd)
-	case as != jsonAsText && jsonpath.IsLegacy(path):
+	case as != jsonAsText && c.isLegacy(path):
 		return Error("ERR Legacy paths are supported only with FORMAT STRINGS")
 	}
 	if err := c.jsonInts(next+1, &index); err != nil {
 		return err
 	}
-	u := jsonUpdate{accepts: isKind(jsondoc.Array), noMatch: errJSONNoArray,
+	u := jsonUpdate{kind: jsondoc.Array, noMatch: errJSONNoArray,
 		apply: func(e *jsonEdit, root jsondoc.Editor, at jsondoc.Pointer, array jsondoc.Value) jsonResult {
 			i := nearestElement(index, array.Len())
 			element, ok := array.Index(i)
@@ -109,10 +109,13 @@ func jsonArrTrim(c *Ctx) error {
 	if err := c.jsonInts(3, &start, &stop); err != nil {
 		return err
 	}
-	u := jsonUpdate{accepts: isKind(jsondoc.Array), noMatch: errJSONNoArray,
+	u := jsonUpdate{kind: jsondoc.Array, noMatch: errJSONNoArray,
 		apply: func(e *jsonEdit, root jsondoc.Editor, at jsondoc.Pointer, array jsondoc.Value) jsonResult {
 			n := array.Len()
 			first, last := nearestElement(start, n), nearestElement(stop, n)
+			if c.valkeyClient() { // bounds do not count from the end
+				first, last = int(max(start, 0)), int(min(stop, int64(n)-1))
+			}
 			if n == 0 || start >= int64(n) || first > last {
 				first, last = 1, 0
 				root.Set(at, jsondoc.Empty(jsondoc.Array))

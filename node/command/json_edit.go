@@ -41,10 +41,10 @@ func (c *Ctx) editJSON(key, path []byte) (e *jsonEdit, err error) {
 	case isPointer && c.Mode == Replay:
 	case c.Mode == Replay:
 		err = Error("ERR the path of an effect must be a single location")
-	case c.likeValkey():
+	case c.fromValkey():
 		e.path, err = jsonpath.ParseValkey(bytes.TrimPrefix(path, valkeyMark))
 	default:
-		e.path, err = jsonpath.Parse(path)
+		e.path, err = c.parsePath(path)
 	}
 	return e, err
 }
@@ -137,13 +137,13 @@ func (e *jsonEdit) finish() {
 	if e.rewrite && e.c.Mode == Primary {
 		e.c.Effect(wordJSONSET, e.key, wordRoot, e.doc.Root().Append(nil))
 	}
-	e.c.Changed(EventModule, e.c.Cmd.Name, e.key)
+	e.c.Changed(e.c.jsonEvents(), e.c.Cmd.Name, e.key)
 }
 
 // jsonUpdate is a command that changes each match of a kind, and replies for each.
 type jsonUpdate struct {
-	accepts func(jsondoc.Value) bool
-	noMatch Error // for a legacy path
+	kind    jsondoc.Kind // see hasKind
+	noMatch Error        // for a legacy path
 	// The command adds at most growth bytes to a target, and values nested depth deep. Its effects have argBytes.
 	growth, depth, argBytes int
 	// check, if not nil, may refuse the command for a target.
@@ -160,11 +160,13 @@ type jsonResult struct {
 
 func jsonCount(n int) jsonResult { return jsonResult{jsondoc.NewInt(int64(n)), true} }
 
-func isKind(k jsondoc.Kind) func(jsondoc.Value) bool {
-	return func(v jsondoc.Value) bool { return v.Kind() == k }
+// hasKind reports whether a command for a kind applies to a value. Float stands for any number, and Null for anything.
+func hasKind(v jsondoc.Value, k jsondoc.Kind) bool {
+	return k == jsondoc.Null || v.Kind() == k || k == jsondoc.Float && v.IsNumber()
 }
 
-// run returns a result for each match. With single, it returns only that of the last match which it accepts.
+// run returns a result for each match. With single, it returns only that of the last match of its kind,
+// or the one that valkey-json would.
 func (u *jsonUpdate) run(c *Ctx, path []byte, single bool) ([]jsonResult, error) {
 	e, err := c.editJSON(c.Args[1], path)
 	if err != nil {
@@ -174,11 +176,15 @@ func (u *jsonUpdate) run(c *Ctx, path []byte, single bool) ([]jsonResult, error)
 	if err != nil {
 		return nil, err
 	}
-	targets := slices.DeleteFunc(slices.Clone(matches), func(m jsonpath.Match) bool { return !u.accepts(m.Value) })
-	if single {
-		if len(targets) == 0 {
-			return nil, u.noMatch
+	targets := slices.DeleteFunc(slices.Clone(matches), func(m jsonpath.Match) bool { return !hasKind(m.Value, u.kind) })
+	switch {
+	case c.valkeyClient():
+		if err := u.checkLikeValkey(e, len(matches), len(targets), single); err != nil {
+			return nil, err
 		}
+	case single && len(targets) == 0:
+		return nil, u.noMatch
+	case single:
 		matches = []jsonpath.Match{targets[len(targets)-1]}
 	}
 	targets = distinct(targets)
@@ -204,12 +210,15 @@ func (u *jsonUpdate) run(c *Ctx, path []byte, single bool) ([]jsonResult, error)
 			results[i] = applied[n]
 		}
 	}
+	if single && c.valkeyClient() {
+		return []jsonResult{u.pickLikeValkey(results)}, nil
+	}
 	return results, nil
 }
 
 // answer runs the update, and replies with an array of results, or for a legacy path with the last.
 func (u *jsonUpdate) answer(c *Ctx, path []byte, reply func(*Ctx, jsondoc.Value)) error {
-	legacy := jsonpath.IsLegacy(path) && !c.likeValkey()
+	legacy := c.isLegacy(path)
 	results, err := u.run(c, path, legacy)
 	if err == nil {
 		c.replyJSONResults(results, legacy, reply)

@@ -13,8 +13,8 @@ import (
 const jsonBytesPerStep = 8
 
 // selectJSON returns the matches of a path. With whole, the command reads all of each, and the budget pays for that.
-func selectJSON(path []byte, root jsondoc.Value, budget *jsonpath.Budget, whole bool) ([]jsondoc.Value, error) {
-	p, err := jsonpath.Parse(path)
+func (c *Ctx) selectJSON(path []byte, root jsondoc.Value, budget *jsonpath.Budget, whole bool) ([]jsondoc.Value, error) {
+	p, err := c.parsePath(path)
 	if err != nil {
 		return nil, err
 	}
@@ -85,12 +85,12 @@ func jsonGet(c *Ctx) error {
 	budget, legacy := jsonpath.NewBudget(doc.Root()), true
 	matches := make([][]jsondoc.Value, len(o.paths))
 	for i, path := range o.paths {
-		if matches[i], err = selectJSON(path, doc.Root(), &budget, true); err != nil {
+		if matches[i], err = c.selectJSON(path, doc.Root(), &budget, true); err != nil {
 			return err
 		}
-		legacy = legacy && jsonpath.IsLegacy(path)
+		legacy = legacy && c.isLegacy(path)
 	}
-	switch {
+	switch unmatched := slices.IndexFunc(matches, func(values []jsondoc.Value) bool { return len(values) == 0 }); {
 	case o.as != jsonAsText:
 		c.Out.Array(len(matches))
 		for _, values := range matches {
@@ -99,8 +99,8 @@ func jsonGet(c *Ctx) error {
 				c.replyJSON(v, o.as, &o.format)
 			}
 		}
-	case legacy && slices.ContainsFunc(matches, func(values []jsondoc.Value) bool { return len(values) == 0 }):
-		return errJSONNoPath
+	case legacy && unmatched >= 0:
+		return cmp.Or(c.legacyObstacle(o.paths[unmatched], doc.Root()), error(errJSONNoPath))
 	case len(matches) == 1:
 		c.replyJSONMatches(&o.format, matches[0], legacy)
 	default:
@@ -115,7 +115,7 @@ func (c *Ctx) replyPlainPath(root jsondoc.Value) bool {
 	if len(c.Args) > 2 {
 		path = c.Args[2]
 	}
-	if len(c.Args) > 3 || len(path) == 0 || path[0] != '$' && path[0] != '.' { // a bare name may be an option
+	if len(c.Args) > 3 || len(path) == 0 || path[0] != '.' && jsonpath.IsLegacy(path) { // a bare name may be an option, and $name depends on the dialect
 		return false
 	}
 	v, ok := jsonpath.Lookup(path, root)
@@ -139,14 +139,17 @@ func (o *jsonGetOptions) appendByPath(dst []byte, matches [][]jsondoc.Value, leg
 
 func jsonMGet(c *Ctx) error {
 	keys := c.Args[1 : len(c.Args)-1]
-	path, err := jsonpath.Parse(c.Args[len(c.Args)-1])
+	path, err := c.parsePath(c.Args[len(c.Args)-1])
 	if err != nil {
 		return err
 	}
 	docs, budget := make([]*keyspace.JSON, len(keys)), jsonpath.NewBudget(jsondoc.Value{})
 	matches := map[*keyspace.JSON][]jsondoc.Value{}
 	for i, key := range keys {
-		doc, _ := c.readJSON(key) // another type counts as missing
+		doc, err := c.readJSON(key)
+		if err != nil && c.valkeyClient() { // otherwise, another type counts as missing
+			return err
+		}
 		if _, seen := matches[doc]; doc != nil && !seen {
 			budget.Extend(doc.Root())
 			if matches[doc], err = matchJSON(path, doc.Root(), &budget, true); err != nil {
@@ -179,12 +182,17 @@ type jsonQuery struct {
 }
 
 // run takes a key and an optional path.
-func (q *jsonQuery) run(c *Ctx) error {
-	path, err := c.optionalPath(c.Args[2:])
+func (q *jsonQuery) run(c *Ctx) error { return q.runOn(c, c.Args[1:]) }
+
+// debug is run for a subcommand of JSON.DEBUG.
+func (q *jsonQuery) debug(c *Ctx) error { return q.runOn(c, c.Args[2:]) }
+
+func (q *jsonQuery) runOn(c *Ctx, args [][]byte) error {
+	path, err := c.optionalPath(args[1:])
 	if err != nil {
 		return err
 	}
-	doc, err := c.readJSON(c.Args[1])
+	doc, err := c.readJSON(args[0])
 	if err != nil {
 		return err
 	}
@@ -194,14 +202,15 @@ func (q *jsonQuery) run(c *Ctx) error {
 func (q *jsonQuery) answer(c *Ctx, doc *keyspace.JSON, path []byte) error {
 	legacy := jsonpath.IsLegacy(path)
 	switch {
+	case c.valkeyClient():
+		return q.answerLikeValkey(c, doc, path)
 	case doc == nil && legacy:
 		return c.nullOr(q.noLegacyKey)
 	case doc == nil:
 		return c.nullOr(q.noKey)
 	}
 	budget := jsonpath.NewBudget(doc.Root())
-	matches, err := selectJSON(path, doc.Root(), &budget, q.whole)
-	applies := func(v jsondoc.Value) bool { return q.kind == jsondoc.Null || v.Kind() == q.kind }
+	matches, err := c.selectJSON(path, doc.Root(), &budget, q.whole)
 	switch {
 	case err != nil:
 		return err
@@ -209,13 +218,13 @@ func (q *jsonQuery) answer(c *Ctx, doc *keyspace.JSON, path []byte) error {
 		c.Out.Array(len(matches))
 	case len(matches) == 0:
 		return c.nullOr(q.noMatch)
-	case !applies(matches[0]):
+	case !hasKind(matches[0], q.kind):
 		return q.wrongKind
 	default:
 		matches = matches[:1]
 	}
 	for i := 0; i < len(matches) && !c.Out.Over; i++ {
-		if applies(matches[i]) {
+		if hasKind(matches[i], q.kind) {
 			q.reply(c, matches[i])
 		} else {
 			c.Out.Null()
@@ -253,6 +262,9 @@ func jsonResp(c *Ctx) error {
 }
 
 func jsonType(c *Ctx) error {
+	if c.valkeyClient() {
+		return (&jsonQuery{reply: func(c *Ctx, v jsondoc.Value) { c.Out.SimpleString(v.Kind().String()) }}).run(c)
+	}
 	start := len(c.Out.B)
 	if c.Out.Proto >= 3 {
 		c.Out.Array(1)
@@ -272,7 +284,7 @@ func jsonDebugMemory(c *Ctx) error {
 	switch doc, err := c.readJSON(c.Args[2]); {
 	case err != nil:
 		return err
-	case doc != nil:
+	case doc != nil, c.valkeyClient():
 		const valueSize = 16 // of a jsondoc.Value itself
 		q := jsonQuery{noMatch: errJSONNoPath, reply: func(c *Ctx, v jsondoc.Value) { c.Out.Int(int64(valueSize + v.Memory())) }}
 		return q.answer(c, doc, path)
@@ -282,6 +294,29 @@ func jsonDebugMemory(c *Ctx) error {
 		c.Out.Array(0)
 	}
 	return nil
+}
+
+var (
+	jsonDebugFields = &jsonQuery{noMatch: errJSONNoPath, whole: true, reply: func(c *Ctx, v jsondoc.Value) {
+		count, _ := measureJSON(v)
+		if !v.IsContainer() {
+			count = 1
+		}
+		c.Out.Int(count)
+	}}
+	jsonDebugDepth = &jsonQuery{whole: true, reply: func(c *Ctx, v jsondoc.Value) {
+		_, depth := measureJSON(v)
+		c.Out.Int(depth)
+	}}
+)
+
+// measureJSON returns the number of values inside v, and the most steps that lead to one.
+func measureJSON(v jsondoc.Value) (count, depth int64) {
+	for _, child := range v.Children() {
+		n, d := measureJSON(child)
+		count, depth = count+n+1, max(depth, d+1)
+	}
+	return count, depth
 }
 
 func jsonArrIndex(c *Ctx) error {
@@ -302,18 +337,23 @@ func jsonArrIndex(c *Ctx) error {
 	}
 	q := jsonQuery{kind: jsondoc.Array, wrongKind: errJSONExpected(jsondoc.Array), whole: true,
 		noKey: errJSONNoPath, noLegacyKey: errJSONNoPath, noMatch: errJSONNoPath,
-		reply: func(c *Ctx, v jsondoc.Value) { c.Out.Int(int64(indexOfJSON(v, wanted, start, end))) }}
+		reply: func(c *Ctx, v jsondoc.Value) { c.Out.Int(int64(c.indexOfJSON(v, wanted, start, end))) }}
 	return q.answer(c, doc, c.Args[2])
 }
 
 // indexOfJSON searches an array from start up to end, where 0 is its end. It returns -1 if the value is not there.
-func indexOfJSON(array, wanted jsondoc.Value, start, end int64) int {
+func (c *Ctx) indexOfJSON(array, wanted jsondoc.Value, start, end int64) int {
 	n := int64(array.Len())
-	if end <= 0 {
+	first, equal := nearestElement(start, array.Len()), jsondoc.Equal
+	if c.valkeyClient() { // bounds do not count from the end, and 2 equals 2.0
+		if first, equal = int(max(start, 0)), jsondoc.Equivalent; end == 0 || end == -1 {
+			end = n
+		}
+	} else if end <= 0 {
 		end += n
 	}
-	for i := nearestElement(start, array.Len()); int64(i) < min(end, n); i++ {
-		if element, _ := array.Index(i); jsondoc.Equal(element, wanted) {
+	for i := first; int64(i) < min(end, n); i++ {
+		if element, _ := array.Index(i); equal(element, wanted) {
 			return i
 		}
 	}

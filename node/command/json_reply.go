@@ -116,6 +116,16 @@ func (c *Ctx) replyJSONResp(v jsondoc.Value) {
 		for _, element := range v.Elements() {
 			c.replyJSONResp(element)
 		}
+	case v.Kind() == jsondoc.Float && c.valkeyClient():
+		c.Out.BulkString(v.String())
+	case v.Kind() == jsondoc.Object && c.valkeyClient():
+		c.Out.Array(1 + v.Len())
+		c.Out.SimpleString("{")
+		for name, value := range v.Members() {
+			c.Out.Array(2)
+			c.Out.BulkString(name)
+			c.replyJSONResp(value)
+		}
 	case v.Kind() == jsondoc.Object:
 		c.Out.Array(1 + 2*v.Len())
 		c.Out.SimpleString("{")

@@ -15,16 +15,20 @@ var (
 )
 
 func jsonToggle(c *Ctx) error {
-	u := jsonUpdate{accepts: isKind(jsondoc.Bool), noMatch: errJSONNoPath + " or not a bool",
+	path, err := c.optionalPath(c.Args[2:])
+	if err != nil {
+		return err
+	}
+	u := jsonUpdate{kind: jsondoc.Bool, noMatch: errJSONNoPath + " or not a bool",
 		apply: func(e *jsonEdit, root jsondoc.Editor, at jsondoc.Pointer, v jsondoc.Value) jsonResult {
 			v = jsondoc.NewBool(!v.Bool())
 			root.Set(at, v)
 			e.effect(wordJSONTOGGLE, at)
 			return jsonResult{v, true}
 		}}
-	return u.answer(c, c.Args[2], func(c *Ctx, v jsondoc.Value) {
+	return u.answer(c, path, func(c *Ctx, v jsondoc.Value) {
 		switch {
-		case jsonpath.IsLegacy(c.Args[2]):
+		case c.isLegacy(path):
 			c.Out.BulkString(v.String())
 		case v.Bool():
 			c.Out.Int(1)
@@ -47,10 +51,10 @@ func jsonStrAppend(c *Ctx) error {
 		return err
 	}
 	const longerLength = 4 // the encoding of the length may grow too
-	u := jsonUpdate{accepts: isKind(jsondoc.String), noMatch: errJSONNoPath + " or not a string",
+	u := jsonUpdate{kind: jsondoc.String, noMatch: errJSONNoPath + " or not a string",
 		growth: len(suffix.Str()) + longerLength, argBytes: len(text),
 		check: func(_ jsondoc.Value, m jsonpath.Match) error {
-			if c.likeValkey() && (strings.ContainsRune(m.Value.Str(), 0) || strings.ContainsRune(suffix.Str(), 0)) {
+			if c.fromValkey() && (strings.ContainsRune(m.Value.Str(), 0) || strings.ContainsRune(suffix.Str(), 0)) {
 				return errValkeyResult
 			}
 			if suffix.Kind() != jsondoc.String {
@@ -108,7 +112,7 @@ func (op jsonArithmetic) calculate(a, b jsondoc.Value) (jsondoc.Value, error) {
 	y, yIsInt := b.Int()
 	switch {
 	case !b.IsNumber():
-		return a, Error("ERR bad input number")
+		return a, errJSONOperand
 	case xIsInt && yIsInt:
 		if n, ok := op.integers(x, y); ok {
 			return jsondoc.NewInt(n), nil
@@ -117,7 +121,7 @@ func (op jsonArithmetic) calculate(a, b jsondoc.Value) (jsondoc.Value, error) {
 	}
 	f := op.floats(a.Float(), b.Float())
 	if math.IsInf(f, 0) || math.IsNaN(f) {
-		return a, Error("ERR result is not a number")
+		return a, errJSONNotFinite
 	}
 	return jsondoc.NewFloat(f), nil
 }
@@ -125,6 +129,9 @@ func (op jsonArithmetic) calculate(a, b jsondoc.Value) (jsondoc.Value, error) {
 // run logs each result as JSON.SET.
 func (op jsonArithmetic) run(c *Ctx) error {
 	operand, err := jsondoc.Parse(c.Args[3])
+	if c.valkeyClient() && (err != nil || !operand.IsNumber()) {
+		return errJSONOperand
+	}
 	if err != nil {
 		return err
 	}
@@ -140,7 +147,7 @@ func (op jsonArithmetic) run(c *Ctx) error {
 		return result, err
 	}
 	const numberSize = 11 // the most that a number takes
-	u := jsonUpdate{accepts: jsondoc.Value.IsNumber, noMatch: errJSONNoPath + " or does not contains a number",
+	u := jsonUpdate{kind: jsondoc.Float, noMatch: errJSONNoPath + " or does not contains a number",
 		growth: numberSize, argBytes: numberSize,
 		check: func(root jsondoc.Value, m jsonpath.Match) error {
 			_, err := calculate(root, m.At, m.Value)
@@ -152,11 +159,13 @@ func (op jsonArithmetic) run(c *Ctx) error {
 			e.effect(wordJSONSET, at, v.Append(nil))
 			return jsonResult{v, true}
 		}}
-	single := jsonpath.IsLegacy(c.Args[2]) && c.Out.Proto < 3 && !c.likeValkey()
+	single := c.isLegacy(c.Args[2]) && (c.Out.Proto < 3 || c.valkeyClient())
 	results, err := u.run(c, c.Args[2], single)
 	switch {
 	case err != nil:
 		return err
+	case c.valkeyClient():
+		c.Out.Bulk(valkeyNumbers(results, single))
 	case c.Out.Proto >= 3:
 		c.replyJSONResults(results, false, (*Ctx).replyJSONScalar)
 	default:

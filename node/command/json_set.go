@@ -46,24 +46,25 @@ func (c *Ctx) jsonSetOptions(conditions bool) (when jsonCondition, err error) {
 // jsonAssignment is a value and the places where it goes.
 type jsonAssignment struct {
 	*jsonEdit
-	text    []byte
-	value   jsondoc.Value
-	targets []jsonpath.Match // distinct; none if the condition fails or the parent is missing
-	adds    bool             // the target is a new member, or a new document
+	text     []byte
+	value    jsondoc.Value
+	targets  []jsonpath.Match // distinct; none if the condition fails or the parent is missing
+	adds     bool             // the target is a new member, or a new document
+	needless bool             // it has no targets, and succeeds as in valkey-json
 }
 
 // plan finds the targets: the path's matches, or else the member that it names.
 func (a *jsonAssignment) plan(when jsonCondition) (err error) {
 	switch {
-	case a.doc == nil && when == jsonIfPresent:
+	case a.doc == nil && when == jsonIfPresent && (a.isRoot() || !a.c.valkeyClient()):
 		return nil
 	case a.doc == nil && !a.isRoot():
 		return errJSONNotRoot
 	case a.doc == nil:
 		a.targets, a.adds = []jsonpath.Match{{}}, true
 		return nil
-	case a.c.likeValkey():
-		return a.planValkey()
+	case a.c.likeValkey() && a.c.Cmd.Name != "json.merge": // which valkey-json lacks
+		return a.planValkey(when)
 	case when == jsonIfAbsent && a.path != nil && !a.path.Static():
 		return errJSONNotStatic
 	}
@@ -161,6 +162,9 @@ func (a *jsonAssignment) assign() {
 		}
 	})
 	a.finish()
+	if a.c.likeValkey() && a.isRoot() && a.c.Cmd.Name != "json.merge" { // valkey-json replaces the key
+		a.c.persistKey(a.key)
+	}
 }
 
 // hasPlace reports whether a location exists or is a new member of an object.
@@ -212,7 +216,7 @@ func (a *jsonAssignment) set() error {
 		return err
 	}
 	a.assign()
-	a.c.okOrNull(len(a.targets) > 0)
+	a.c.okOrNull(len(a.targets) > 0 || a.needless)
 	return nil
 }
 
@@ -246,6 +250,10 @@ func jsonMSet(c *Ctx) (err error) {
 			return err
 		}
 		all, sizes[string(a.key)] = append(all, a), size+added
+	}
+	if c.valkeyClient() && len(sizes) < len(all) {
+		c.okOrNull(assignInTurn(all))
+		return nil
 	}
 	for _, a := range all {
 		ref, _ := c.db().Lookup(a.key) // an earlier assignment may have created it
@@ -310,6 +318,7 @@ func jsonDel(c *Ctx) error {
 	if keepRoot {
 		args = args[:3]
 	}
+	keepRoot = keepRoot || c.valkeyClient()
 	e, err := c.editOptionalPath(args)
 	if err != nil {
 		return err
@@ -323,7 +332,17 @@ func jsonDel(c *Ctx) error {
 	if c.likeValkey() && !e.isRoot() { // a filter can match the root there, which then stays
 		targets = slices.DeleteFunc(targets, func(m jsonpath.Match) bool { return len(m.At) == 0 })
 	}
-	if targets = outermost(targets); len(targets) > 0 {
+	if c.valkeyClient() && e.doc != nil && len(targets) == 0 {
+		if err := valkeyObstacle(e.path, e.doc.Root(), jsonpath.NotObject); err != nil {
+			return err
+		}
+	}
+	targets = distinct(targets)
+	deleted := len(targets) // valkey-json also counts those inside others
+	if targets = outermost(targets); !c.valkeyClient() {
+		deleted = len(targets)
+	}
+	if deleted > 0 {
 		if !e.isRoot() {
 			e.delete(targets, keepRoot)
 		}
@@ -335,9 +354,9 @@ func jsonDel(c *Ctx) error {
 		} else if e.rewrite {
 			c.Effect(wordJSONSET, e.key, wordRoot, e.doc.Root().Append(nil))
 		}
-		c.Changed(EventModule, "json.del", e.key)
+		c.Changed(c.jsonEvents(), "json.del", e.key)
 	}
-	c.Out.Int(int64(len(targets)))
+	c.Out.Int(int64(deleted))
 	return nil
 }
 

@@ -51,25 +51,28 @@ func FromValkeyJSON(args [][]byte, older bool) (commands [][][]byte, ok bool) {
 		args[3] = decimalArg(0)
 	}
 	differs := name == "CLEAR" || name == "NUMMULTBY" || name == "STRAPPEND" && bytes.Contains(args[len(args)-1], []byte(`\u0000`)) ||
-		bytes.ContainsAny(args[2], `*?,\/~`) || bytes.Contains(args[2], []byte("..")) ||
+		bytes.ContainsAny(args[2], `*?,\/~`) || bytes.Contains(args[2], []byte("..")) || jsonpath.IsLegacy(args[2]) != jsonpath.IsLegacyInValkey(args[2]) ||
 		bytes.ContainsRune(args[2], '[') && bytes.ContainsAny(args[2], ":-")
-	if !older && (differs || name == "NUMINCRBY" || name == "STRAPPEND" || name == "ARRINSERT" || name == "SET" && len(args[2]) > 1) {
+	if !older && (differs || name == "NUMINCRBY" || name == "STRAPPEND" || name == "ARRINSERT" || name == "SET") {
 		args[2] = slices.Concat(valkeyMark, args[2])
 	}
 	return [][][]byte{BeforeRedis8(args)}, !older || !differs
 }
 
-// likeValkey reports whether the command has a marked path.
-func (c *Ctx) likeValkey() bool {
+// likeValkey reports whether a write has the result that it has in valkey-json.
+func (c *Ctx) likeValkey() bool { return c.valkeyClient() || c.fromValkey() }
+
+// fromValkey reports whether the command has a marked path.
+func (c *Ctx) fromValkey() bool {
 	return c.Foreign && len(c.Args) > 2 && bytes.HasPrefix(c.Args[2], valkeyMark)
 }
 
 // planValkey is plan for an existing document. A path that ends in a name adds it to every object that lacks it.
-// NX and XX have held, or the command would not have been replicated.
-func (a *jsonAssignment) planValkey() (err error) {
+func (a *jsonAssignment) planValkey(when jsonCondition) (err error) {
 	if a.targets, err = a.matches(); err != nil {
 		return err
 	}
+	updates := len(a.targets) > 0
 	if path, name, ok := a.path.SplitName(); ok && !a.path.Recursive() {
 		parent := *a.jsonEdit
 		parent.path = path
@@ -81,20 +84,35 @@ func (a *jsonAssignment) planValkey() (err error) {
 			if _, has := m.Value.Member(name); has || m.Value.Kind() != jsondoc.Object {
 				continue
 			}
-			if strings.ContainsAny(name, "/~") {
+			if a.c.fromValkey() && strings.ContainsAny(name, "/~") {
 				return errValkeyResult
 			}
 			a.targets, a.adds = append(a.targets, jsonpath.Match{At: append(slices.Clip(m.At), jsondoc.Name(name))}), true
 		}
+	}
+	switch {
+	case a.c.fromValkey(): // it has succeeded, or it would not have been replicated
+	case len(a.targets) == 0:
+		a.needless = true
+		return valkeyObstacle(a.path, a.doc.Root(), jsonpath.NoParent, jsonpath.NotObject)
+	case when == jsonIfAbsent && updates, when == jsonIfPresent && a.adds:
+		a.targets = nil
 	}
 	return checkDepth(a.targets, a.value.Depth())
 }
 
 // valkeyClear also empties strings and resets booleans, and a float stays a float.
 func valkeyClear(c *Ctx) error {
-	u := jsonUpdate{accepts: func(v jsondoc.Value) bool { return v.Len() > 0 || v.Float() != 0 || v.Bool() || v.Str() != "" },
+	path, err := c.optionalPath(c.Args[2:])
+	if err != nil {
+		return err
+	}
+	var cleared int64
+	u := jsonUpdate{
 		apply: func(e *jsonEdit, root jsondoc.Editor, at jsondoc.Pointer, v jsondoc.Value) jsonResult {
 			switch {
+			case v.Len() == 0 && v.Float() == 0 && !v.Bool() && v.Str() == "":
+				return jsonResult{}
 			case v.IsContainer():
 				v = jsondoc.Empty(v.Kind())
 			case v.Kind() == jsondoc.String:
@@ -108,9 +126,13 @@ func valkeyClear(c *Ctx) error {
 			}
 			root.Set(at, v)
 			e.effect(wordJSONSET, at, v.Append(nil))
-			return jsonCount(1)
+			cleared++
+			return jsonResult{}
 		}}
-	return u.answer(c, c.Args[2], (*Ctx).replyJSONScalar)
+	if _, err = u.run(c, path, false); err == nil {
+		c.Out.Int(cleared)
+	}
+	return err
 }
 
 // calculateLikeValkey uses floats for everything but a sum of integers that does not overflow, and writes a
@@ -124,6 +146,9 @@ func (op jsonArithmetic) calculateLikeValkey(a, b jsondoc.Value, isSum bool) (js
 		wholeBelow = 1 << 53 // the sum is still a float there, so larger ones go on being rounded
 	}
 	v, err := op.calculate(jsondoc.NewFloat(a.Float()), b)
+	if err == errJSONNotFinite && isSum {
+		return v, errValkeySumOverflows
+	}
 	if f := v.Float(); err == nil && f == math.Trunc(f) && f >= -wholeBelow && f < wholeBelow {
 		v = jsondoc.NewInt(int64(f))
 	}

@@ -75,3 +75,11 @@ func TestValkeyJSONForOlderNodes(t *testing.T) {
 		}
 	}
 }
+
+func TestValkeyJSONReplacesAKeyWithoutItsExpiry(t *testing.T) {
+	s := newJSONSubject(t, 2)
+	s.ctx.Foreign = true
+	commands, _ := command.FromValkeyJSON(raw("JSON.SET", "k", "$", "1"), false)
+	set := string(bytes.Join(commands[0], []byte(" ")))
+	s.converse(set + " -> +OK\nPEXPIREAT k 5000 -> :1\n" + set + " -> +OK => JSON.SET k $ 1; PERSIST k")
+}

@@ -59,6 +59,7 @@ func (e *examination) examineShards(ctx context.Context) (err error) {
 		e.headLimits[cmp.Or(etcd.Name, etcdset.Main)] += cmp.Or(limit, e.HeadLimit)
 		e.examineData(ctx, number, st, nodes)
 	}
+	checkDialect(&e.report, nodes)
 	if recovering { // etcd's view of the slots means nothing
 		return nil
 	}

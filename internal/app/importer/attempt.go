@@ -46,6 +46,7 @@ func (im *importer) attempt(ctx context.Context) (Result, error) {
 	if err := a.readCatalogs(); err != nil {
 		return Result{}, err
 	}
+	advice := a.adviseOnDialect()
 	im.meter.start(a.sources)
 	for i := range a.out {
 		g.Go(func() error { return a.deliver(ctx, i) })
@@ -77,6 +78,7 @@ func (im *importer) attempt(ctx context.Context) (Result, error) {
 		result.Notes = append(result.Notes, s.leftOut()...)
 	}
 	result.Notes = append(result.Notes, a.indexNotes()...)
+	result.Notes = append(result.Notes, advice...)
 	return result, err
 }
 

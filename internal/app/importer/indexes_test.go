@@ -82,7 +82,7 @@ func definitionsFollow(t *testing.T, s *site, shards ...*peer) {
 	to.want("FT.SEARCH third * SORTBY n NOCONTENT", "2 a b")
 
 	c.Replace, c.Scan = true, true
-	if notes := fmt.Sprint(begin(t, c).switched().Notes); !strings.Contains(notes, `"shapes" (a copy by SCAN`) {
+	if notes := fmt.Sprint(begin(t, c).switched().Notes); !strings.Contains(notes, `"shapes" (a copy by SCAN`) || !strings.Contains(notes, dialectAdvice) {
 		t.Errorf("notes: %s", notes)
 	}
 }

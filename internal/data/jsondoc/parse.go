@@ -16,13 +16,18 @@ var (
 	ErrTooLarge = fmt.Errorf("document exceeds the size limit of %d MiB", MaxSize>>20)
 )
 
+// SyntaxError says how a text is malformed.
+type SyntaxError string
+
+func (e SyntaxError) Error() string { return string(e) }
+
 // ErrNotUTF8 is the error for text in another encoding.
 var ErrNotUTF8 = errors.New("text is not valid UTF-8")
 
 // Parse reads one JSON value (RFC 8259). The result does not refer to text. Of members with the same name,
 // the last value is kept in the place of the first.
 //
-// Errors: ErrTooDeep, ErrTooLarge, ErrNotUTF8, or a syntax error with line and column, in RedisJSON's words.
+// Errors: ErrTooDeep, ErrTooLarge, ErrNotUTF8, or a SyntaxError with line and column, in RedisJSON's words.
 func Parse(text []byte) (Value, error) {
 	if !utf8.Valid(text) {
 		return Value{}, ErrNotUTF8
@@ -63,7 +68,7 @@ func (p *parser) failWith(cause error) {
 	}
 }
 
-func (p *parser) fail(what string) { p.failWith(errors.New(what)) }
+func (p *parser) fail(what string) { p.failWith(SyntaxError(what)) }
 
 // unexpected fails at a byte that is not allowed, or at the end of the text inside something.
 func (p *parser) unexpected(what, inside string) {

@@ -87,6 +87,9 @@ func (p *parser) segments() (all []segment) {
 		if p.valkey && strings.HasPrefix(p.text[p.pos:], "[*][?") {
 			p.accept("[*]")
 		}
+		if p.valkey && recursive && p.pos == len(p.text) {
+			return append(all, segment{kind: byContainer, recursive: true})
+		}
 		s := p.selector()
 		s.recursive = recursive
 		all = append(all, s)
@@ -103,7 +106,7 @@ func (p *parser) selector() (s segment) {
 		p.expect("]")
 		return s
 	}
-	name := p.span(func(c byte) bool { return nameByte[c] })
+	name := p.span(func(c byte) bool { return nameByte[c] || p.valkey && inValkeyName(c) })
 	if name == "" {
 		p.fail("a name, '*' or '['")
 	}
@@ -143,7 +146,7 @@ func (p *parser) bracket() (s segment) {
 func (p *parser) slice(start int) segment {
 	s := segment{kind: bySlice, start: start, step: 1}
 	if s.end, _ = p.integer(math.MaxInt32); p.accept(":") {
-		if s.step, _ = p.integer(1); s.step < 1 {
+		if s.step, _ = p.integer(1); s.step == 0 || s.step < 0 && !p.valkey {
 			p.fail("a positive step")
 		}
 	}

@@ -69,6 +69,7 @@ const (
 	bySlice
 	byWildcard
 	byFilter
+	byContainer // the array or object itself, for a path of valkey-json that ends in ..
 )
 
 // Parse reads a path in either syntax. The result does not refer to text.
@@ -99,6 +100,8 @@ func parse(text []byte, valkey bool) (*Path, error) {
 	p := parser{text: string(text), valkey: valkey}
 	path := &Path{legacy: IsLegacy(text), valkey: valkey}
 	switch {
+	case valkey && path.legacy && !IsLegacyInValkey(text):
+		p.text, path.legacy = "$."+p.text[1:], false
 	case !path.legacy:
 	case p.text == ".":
 		p.text = "$"

@@ -1,6 +1,7 @@
 package jsonpath
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/redoubtdb/redoubt/internal/data/jsondoc"
@@ -160,8 +161,10 @@ func (s *selection) selectChildren(path []segment, v jsondoc.Value, found func(j
 				break
 			}
 		}
+	case byContainer:
+		found(v)
 	case bySlice:
-		for i, end := clamp(seg.start, n), clamp(seg.end, n); i < end && try(jsondoc.Step{Index: i}); i += seg.step {
+		for i, end := clamp(seg.start, n), clamp(seg.end, n); cmp.Compare(end, i) == cmp.Compare(seg.step, 0) && try(jsondoc.Step{Index: i}); i += seg.step {
 		}
 	default:
 		for step, child := range v.Children() {

@@ -76,6 +76,8 @@ const (
 	References = 14
 	// RegistrationCopies brought the keys in etcd by which a shard hears only of its own progress.
 	RegistrationCopies = 15
+	// ValkeyIndexes brought valkey-search's options in the definitions of indexes. It shares its level with RegistrationCopies.
+	ValkeyIndexes = RegistrationCopies
 
 	// newest is the last row of table.
 	newest = RegistrationCopies
@@ -96,7 +98,7 @@ var table = []Level{
 	{ShortCursors, "scan cursors that fit in 31 bits"},
 	{KeyedLogins, "login proofs that depend on the data key, files with several master keys"},
 	{References, "references to stored values in the replies of forwarded connections"},
-	{RegistrationCopies, "copies of each node's registration in etcd, which the other nodes watch"},
+	{RegistrationCopies, "copies of each node's registration in etcd, search indexes with the options of valkey-search"},
 }
 
 // Level is a step in what is written.

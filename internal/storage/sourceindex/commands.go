@@ -49,7 +49,7 @@ func (c *Catalog) define(command string, first id, args []string) (done bool) {
 			c.put(&index{id: first, args: args})
 		}
 	case "FT.CREATE":
-		c.put(&index{id: first, scope: ofDatabase, args: withValkeyDefaults(args)})
+		c.put(&index{id: first, scope: ofDatabase, args: schema.WithValkeyDefaults(args)})
 	case "FT.INTERNAL_UPDATE":
 		c.valkeyUpdate(first.name, args)
 	case "FT.ALTER", "FT._ALTERIFNX":
@@ -104,7 +104,7 @@ func (c *Catalog) setAlias(alias id, target []string) {
 
 func (x *index) alter(args []string) {
 	a := schema.NewArgs(args)
-	if !a.Take("SCHEMA") || !a.Take("ADD") {
+	if a.Take("SKIPINITIALSCAN"); !a.Take("SCHEMA") || !a.Take("ADD") {
 		x.lacks("FT.ALTER with " + a.Keyword())
 		return
 	}

@@ -85,7 +85,7 @@ func TestRediSearchFiles(t *testing.T) {
 	want(t, record(25, 0x73, flat, 0, 0, 0), head+fields+"FLAT 6 TYPE FLOAT64 DIM 2 DISTANCE_METRIC IP")
 	want(t, record(27, 0x73, []any{16, 2, 1, 0, 0, 4, 2, 0, 5, 60, 7, 0.25, 1}, 0, 0, 0), head+fields+"HNSW 14"+hnsw+" EPSILON 0.25")
 	want(t, record(27, 0x73, []any{16, 2, 3, 0, 0, 4, 2, 0, 1, 2, 3, 4, 5, 0.25}, 0, 0, 0), `the search index "i" (SVS-VAMANA is not supported)`)
-	want(t, record(25, 0x72, flat, 0, 0, 0), `the search index "i" (NOOFFSETS is not supported)`)
+	want(t, record(25, 0x71, flat, 0, 0, 0), `the search index "i" (NOFIELDS is not supported)`)
 	want(t, record(25, 0x173, flat, 0, 1, "w\x00", 1, "1\x00", 0, 0), `the search index "i" (FT.SYNUPDATE is not supported)`)
 
 	const unknown = `the search indexes in RediSearch's encoding %d, which cannot be read (FT._LIST on the source names them; one is "i")`
@@ -124,7 +124,7 @@ func TestValkeySearch(t *testing.T) {
 		return read(t, searchdata.Record("Vk-Search", 1, 1<<16, 1+len(sections), proto(1, 1, 2, 2, 3, definition), "header", "chunk", "", "header", "", sections))
 	}
 	want(t, file(definition+proto(8, 2)), `the search index "i" (it is in database 2, not 0)`)
-	want(t, file(definition+proto(9, ".")), `the search index "i" (PUNCTUATION is not supported)`)
+	want(t, file(definition+proto(9, ".", 10, 0, 12, 6, 13, 1)), strings.Replace(imported, "STOPWORDS", "SKIPINITIALSCAN NOOFFSETS PUNCTUATION . MINSTEMSIZE 6 STOPWORDS", 1))
 	want(t, file(definition+proto(15, "filter")), `the search index "i" (an option of a newer valkey-search is not supported)`)
 	want(t, file("\xff"), "the search indexes in valkey-search's encoding 1, which cannot be read (FT._LIST on the source names them)")
 
@@ -158,7 +158,7 @@ func TestReplicatedCommands(t *testing.T) {
 		{script: "FT._ALIASADDIFNX a i; FT._ALIASDELIFX a", want: i},
 		{script: "FT._ALIASADDIFNX a i; FT._ALTERIFNX i SCHEMA ADD s GEOSHAPE", want: `the search index "i" (the field type GEOSHAPE is not supported)`},
 		{script: "FT.SYNUPDATE i 1 a b; FT.DROPINDEX i"},
-		{script: "FT.CREATE j ON JSON SCHEMA $.a AS tag TAG $.b TAG SEPARATOR |", want: i + "; j ON JSON SCHEMA $.a AS tag TAG SEPARATOR , $.b TAG SEPARATOR , SEPARATOR |"},
+		{script: "FT.CREATE j ON JSON SCHEMA $.a AS tag TAG $.b TAG SEPARATOR |", want: i + "; j ON JSON SCHEMA $.a AS tag TAG SEPARATOR , $.b TAG SEPARATOR |"},
 		{script: "FT.DROPINDEX i DD", changesKeys: true},
 		{script: "FT.SUGADD i word 1", want: i, changesKeys: true},
 		{script: "SWAPDB 0 1", want: i, changesKeys: true},

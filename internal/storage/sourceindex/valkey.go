@@ -7,11 +7,9 @@ import (
 	"regexp"
 	"slices"
 	"strconv"
-	"strings"
 
 	"google.golang.org/protobuf/encoding/protowire"
 
-	"github.com/redoubtdb/redoubt/internal/data/search/schema"
 	"github.com/redoubtdb/redoubt/internal/data/search/text"
 	"github.com/redoubtdb/redoubt/snapshot/rdb"
 )
@@ -113,10 +111,10 @@ func (x *index) valkeyTextOptions(m message) {
 	x.addIf(m.get(language).bits > english, "LANGUAGE", named(m.get(language).bits))
 	x.addIf(m.get(offsets).bits == 0, "NOOFFSETS")
 	if string(slices.Sorted(slices.Values([]byte(m.get(punctuation).text)))) != usualPunctuation {
-		x.lacks("PUNCTUATION")
+		x.add("PUNCTUATION", m.get(punctuation).text)
 	}
 	if cmp.Or(m.get(minStem).bits, usualMinStem) != usualMinStem {
-		x.lacks("MINSTEMSIZE")
+		x.add("MINSTEMSIZE", m.get(minStem).bits)
 	}
 	if words := slices.Sorted(slices.Values(m.texts(stopWords))); !slices.Equal(words, slices.Sorted(slices.Values(text.DefaultStopWords()))) {
 		x.addList("STOPWORDS", words)
@@ -166,20 +164,4 @@ func (x *index) valkeyVector(m message) {
 	}
 	x.add("VECTOR")
 	x.addList(algorithm, attributes.args)
-}
-
-// withValkeyDefaults adapts the arguments of valkey-search's FT.CREATE, which splits tags at commas in JSON too.
-func withValkeyDefaults(args []string) []string {
-	if s, err := schema.Parse(args); err != nil || !s.JSON {
-		return args
-	}
-	for i := len(args); i > 0; i-- {
-		if !strings.EqualFold(args[i-1], "TAG") {
-			continue
-		}
-		if _, err := schema.Parse(args[:i]); err == nil { // so it is a type, not a name
-			args = slices.Insert(args, i, "SEPARATOR", ",") // an explicit one comes later and overrides it
-		}
-	}
-	return args
 }

@@ -77,6 +77,7 @@ func (e *Engine) invoke(x *command.Ctx, s *Session, out *resp.Writer, cmd *comma
 	timed := e.timesAlone(cmd, args)
 	before, start := len(out.B), e.stats.BeginCommand(timed, e.ctx.Now)
 	x.StringLimit = int(e.Limits.Bulk.Load())
+	x.Valkey = cmd.Categories&(command.CatJSON|command.CatSearch) != 0 && e.Dialect.choose(s, e.ctx.Now)
 	again := s.blocked != nil // it has waited
 	changes := len(e.slots)
 	switch {

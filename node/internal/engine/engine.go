@@ -59,6 +59,7 @@ type Engine struct {
 	Fresh   *fresh.Gate // of reads that must not be stale; somebody has to Run it
 
 	Dismissing atomic.Bool // the region is a former primary that sends its clients away, see dismiss.go
+	Dialect    Dialect
 
 	LoginKey   *LoginKey
 	Resumables Resumables

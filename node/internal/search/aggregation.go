@@ -153,7 +153,7 @@ func (g *Aggregation) inputs(r *index.Runner, v *View, m *index.Matches, plan *a
 			in.indexed = func(d *index.Doc) aggregate.Value { return aggregate.Number(m.Score(d)) }
 		default:
 			var err error
-			in.source, err = v.Source(wanted.Source)
+			in.source, err = g.source(v, wanted.Source)
 			r.Fail(err)
 		}
 	}

@@ -21,10 +21,11 @@ func (s *Search) Explain(r *index.Runner, definition *schema.Schema) (string, er
 	}
 	v := empty.View(0)
 	defer v.Close()
-	if _, err := v.Match(r, s.criteria); err != nil {
+	m, err := v.Match(r, s.criteria)
+	if err != nil {
 		return "", err
 	}
-	e, q := explainer{&s.criteria, definition, r}, s.criteria.Query
+	e, q := explainer{&s.criteria, definition, r}, m.Query()
 	lines := e.node(q.Root)
 	if lines == nil {
 		lines = []string{"<empty>"}

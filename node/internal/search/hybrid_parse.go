@@ -227,7 +227,7 @@ func (h *Hybrid) setVectorQuery(c *vectorClause) error {
 	}
 	if h.similar.Query, h.field = q, c.knn.Field; c.within != nil {
 		c.within.Blob = blob
-		q.Root = query.And{q.Root, *c.within}
+		q.Rewrite(func(root query.Node) query.Node { return query.And{root, *c.within} })
 		return nil
 	}
 	h.windows[vectorSide] = min(h.windows[vectorSide], c.knn.K)

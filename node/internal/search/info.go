@@ -46,6 +46,8 @@ type Info struct {
 	Name                string
 	Stats               index.Stats
 	Progress            float64 // see Set.progress
+	Furthest            float64 // the highest Progress of any shard
+	FieldSizes          []int   // see index.Index.FieldSizes; earlier versions send none
 	Uses                int64
 	Cursors, AllCursors int
 	Failed, Reverted    bool // see keyspace.IndexState
@@ -58,23 +60,15 @@ func (s *Set) Info(name string) (*Info, *schema.Schema, error) {
 		return nil, nil, err
 	}
 	info := &Info{Name: d.definition.Name, Stats: d.index.Stats(), Progress: s.progress(d), Uses: d.uses}
+	info.Furthest, info.FieldSizes = info.Progress, d.index.FieldSizes()
 	info.Failed, info.Reverted = !needsIndex(d.definition), d.definition.Build.State == keyspace.IndexReverted
 	info.Cursors, info.AllCursors = s.Cursors.Count(info.Name)
 	return info, d.index.Schema(), nil
 }
 
-// WriteInfo writes the reply to FT.INFO for this shard alone.
-func (s *Set) WriteInfo(w *resp.Writer, name string) error {
-	info, definition, err := s.Info(name)
-	if err == nil {
-		info.Write(w, definition)
-	}
-	return err
-}
-
-// Write writes the reply to FT.INFO. Clients read it by position, so it has Redis's entries in Redis's
+// writeLikeRedis writes the reply to FT.INFO. Clients read it by position, so it has Redis's entries in Redis's
 // order, with 0 for the structures that do not exist here.
-func (i *Info) Write(w *resp.Writer, definition *schema.Schema) {
+func (i *Info) writeLikeRedis(w *resp.Writer, definition *schema.Schema) {
 	stats := &i.Stats
 	var attributes []any
 	for _, f := range definition.Fields {

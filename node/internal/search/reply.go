@@ -30,6 +30,8 @@ func (s *Search) writeRow(w *resp.Writer, row *Row) {
 	if s.withSortKeys {
 		label(w, "sortkey")
 		switch key := row.SortKey; {
+		case s.valkey:
+			w.BulkString("#" + s.valkeySortKey(key))
 		case s.order.By == "" || key.Kind == index.NoKey:
 			w.Null()
 		case key.Kind == index.NumberKey:

@@ -18,12 +18,14 @@ const (
 
 // Request is what FT.SEARCH, FT.AGGREGATE and FT.HYBRID have in common.
 type Request struct {
-	Index   string        // a name or an alias
-	Timeout time.Duration // 0: none
+	Index     string        // a name or an alias
+	Timeout   time.Duration // 0: none
+	Tolerance Tolerance
 
 	criteria index.Criteria
 	dialect  int
 	params   map[string]string
+	valkey   bool // see FollowValkey
 }
 
 // readOption reads an option that the commands share, and reports whether it is one.
@@ -58,7 +60,7 @@ func (q *Request) readOption(option string, a *schema.Args) bool {
 	case "EXPANDER", "EXPLAINSCORE", "PAYLOAD", "WITHPAYLOADS", "FORMAT":
 		a.Unsupported(option)
 	default:
-		return false
+		return q.Tolerance.readOption(option)
 	}
 	return true
 }

@@ -76,10 +76,14 @@ func ParseSearch(args []string) (*Search, error) {
 		return nil, err
 	}
 	q := s.criteria.Query
-	if nodes, ok := q.Root.(query.And); ok {
-		q.Root = append(filters, nodes...)
-	} else if len(filters) > 0 {
-		q.Root = append(filters, q.Root)
+	if len(filters) > 0 {
+		q.Rewrite(func(root query.Node) query.Node {
+			nodes, ok := root.(query.And)
+			if !ok {
+				nodes = query.And{root}
+			}
+			return slices.Concat(filters, nodes)
+		})
 	}
 	if q.KNN != nil && s.order.By == "" {
 		s.order = index.Order{By: q.KNN.As}
@@ -224,7 +228,7 @@ func (s *Search) columns(v *View, distances []index.Distances) (columns []column
 		for _, ds := range distances {
 			fields = append(fields, returned{ds.Name, ds.Name})
 		}
-		if v.Schema().JSON && v.Schema().Field(s.order.By) != nil { // as in Redis
+		if v.Schema().JSON && v.Schema().Field(s.order.By) != nil && !s.valkey { // as in Redis
 			fields = append(fields, returned{s.order.By, s.order.By})
 		}
 	}
@@ -233,7 +237,7 @@ func (s *Search) columns(v *View, distances []index.Distances) (columns []column
 			columns = append(columns, column{name: f.name, distances: &distances[i]})
 			continue
 		}
-		source, err := v.Source(f.source)
+		source, err := s.source(v, f.source)
 		if err != nil {
 			return nil, err
 		}

@@ -97,6 +97,13 @@ func (i *Info) Add(other *Info) {
 		s.Failures.LastError, s.Failures.LastKey = o.Failures.LastError, o.Failures.LastKey
 	}
 	i.Failed, i.Reverted = i.Failed || other.Failed, i.Reverted || other.Reverted
+	for n, size := range other.FieldSizes {
+		if n == len(i.FieldSizes) {
+			i.FieldSizes = append(i.FieldSizes, 0)
+		}
+		i.FieldSizes[n] += size
+	}
+	i.Furthest = max(i.Furthest, other.Progress)
 	i.Cursors += other.Cursors
 	i.AllCursors += other.AllCursors
 	i.Progress, i.Uses = min(i.Progress, other.Progress), max(i.Uses, other.Uses)

@@ -16,15 +16,25 @@ func Parse(query string, params map[string]string, dialect int) (*Query, error) 
 	if len(query) > MaxLength {
 		return nil, fmt.Errorf("ERR a query may have %d bytes", MaxLength)
 	}
-	p := &parser{scanner: scanner{text: query, params: params, legacy: dialect < 2}}
-	q := &Query{Root: Or{}}
-	if p.skipSeparators(); p.at < len(query) {
+	return source{query, params, dialect}.parse(nil)
+}
+
+// operators end a word of a query, whatever separates those of the index.
+const operators = `(){}[]|@:*"%$=`
+
+func (s source) parse(sep *text.Separators) (*Query, error) {
+	p := &parser{scanner: scanner{text: s.text, params: s.params, legacy: s.dialect < 2}, inPhrases: sep}
+	if sep != nil {
+		p.separators = sep.With(operators)
+	}
+	q := &Query{Root: Or{}, source: s}
+	if p.skipSeparators(); p.at < len(p.text) {
 		q.Root = p.expression()
 	}
 	if p.take("=>") {
 		q.KNN = p.knn()
 	}
-	if p.skipSeparators(); p.at < len(query) {
+	if p.skipSeparators(); p.at < len(p.text) {
 		p.syntaxError()
 	}
 	if p.err != nil {
@@ -37,6 +47,7 @@ type parser struct {
 	scanner
 	fields       []string // that the operand being read is about
 	depth, terms int
+	inPhrases    *text.Separators
 }
 
 func (p *parser) countTerms(n int) {
@@ -102,13 +113,15 @@ func (p *parser) atText() bool {
 	switch p.next() {
 	case '"', '\'', '%', '$':
 		return true
+	case '~':
+		return false
 	case '-':
 		return p.atNegativeNumber()
 	case '*':
-		return beginsWord(strings.TrimPrefix(p.rest()[1:], "$"))
+		return p.beginsWord(strings.TrimPrefix(p.rest()[1:], "$"))
 	}
 	const missing = "ismissing("
-	return beginsWord(p.rest()) && !strings.EqualFold(p.rest()[:min(len(missing), len(p.rest()))], missing)
+	return p.beginsWord(p.rest()) && !strings.EqualFold(p.rest()[:min(len(missing), len(p.rest()))], missing)
 }
 
 func (p *parser) unary() Node {
@@ -186,7 +199,7 @@ func (p *parser) scoped() Node {
 func (p *parser) textOperand() Node {
 	p.countTerms(1)
 	if c := p.next(); c == '"' || c == '\'' {
-		words := slices.Collect(text.Words(p.quoted()))
+		words := slices.Collect(p.inPhrases.Words(p.quoted()))
 		p.countTerms(len(words))
 		return Phrase{p.fields, words}
 	}

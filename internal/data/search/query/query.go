@@ -4,7 +4,10 @@
 // substituted while parsing, and never read as syntax. Errors are replies.
 package query
 
-import "github.com/redoubtdb/redoubt/internal/data/search/vector"
+import (
+	"github.com/redoubtdb/redoubt/internal/data/search/text"
+	"github.com/redoubtdb/redoubt/internal/data/search/vector"
+)
 
 // Limits of a query.
 const (
@@ -20,6 +23,37 @@ const (
 type Query struct {
 	Root Node
 	KNN  *KNN // nil: all documents that match Root
+
+	source   source
+	rewrites []func(Node) Node
+}
+
+// source is the arguments of Parse.
+type source struct {
+	text    string
+	params  map[string]string
+	dialect int
+}
+
+// Rewrite changes the root, also in the results of Split.
+func (q *Query) Rewrite(change func(root Node) Node) {
+	q.Root, q.rewrites = change(q.Root), append(q.rewrites, change)
+}
+
+// Split returns the query with its words divided as those of an index are.
+func (q *Query) Split(sep *text.Separators) (*Query, error) {
+	if sep == nil {
+		return q, nil
+	}
+	split, err := q.source.parse(sep)
+	if err != nil {
+		return q, err
+	}
+	for _, change := range q.rewrites {
+		split.Rewrite(change)
+	}
+	split.KNN = q.KNN
+	return split, nil
 }
 
 // KNN selects the K nearest among the documents that match.

@@ -19,7 +19,8 @@ type scanner struct {
 	legacy bool // dialect 1
 	err    error
 
-	substituted int // bytes of parameters
+	separators  *text.Separators // of words, but not of names
+	substituted int              // bytes of parameters
 }
 
 func (s *scanner) rest() string { return s.text[s.at:] }
@@ -76,9 +77,9 @@ func (s *scanner) keyword(word string) bool {
 	return true
 }
 
-func beginsWord(s string) bool {
-	r, n := utf8.DecodeRuneInString(s)
-	return n > 0 && !text.IsSeparator(r)
+func (s *scanner) beginsWord(rest string) bool {
+	r, n := utf8.DecodeRuneInString(rest)
+	return n > 0 && !s.separators.Has(r)
 }
 
 // skipSeparators passes the characters between words that have no meaning in a query.
@@ -97,14 +98,14 @@ func (s *scanner) meaningful() bool {
 	case '=':
 		return strings.HasPrefix(rest, "=>")
 	case '$':
-		return beginsWord(rest[1:]) && (!s.legacy || s.params != nil)
+		return s.beginsWord(rest[1:]) && (!s.legacy || s.params != nil)
 	case '%':
-		return beginsWord(strings.TrimPrefix(strings.TrimLeft(rest[:min(len(rest), 8)], "%"), "$"))
+		return s.beginsWord(strings.TrimPrefix(strings.TrimLeft(rest[:min(len(rest), 8)], "%"), "$"))
 	case '\'': // not the apostrophe in a word
 		before, n := utf8.DecodeLastRuneInString(s.text[:s.at])
 		return !s.legacy && (n == 0 || text.IsSeparator(before)) && strings.Contains(rest[1:], "'")
 	}
-	return beginsWord(rest)
+	return s.beginsWord(rest)
 }
 
 // word reads a word or a parameter.
@@ -117,7 +118,7 @@ func (s *scanner) word() string {
 		}
 		return value
 	}
-	word, n := text.Word(s.rest())
+	word, n := s.separators.Word(s.rest())
 	if s.at += n; n == 0 {
 		s.syntaxError()
 	}

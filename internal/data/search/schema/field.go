@@ -34,7 +34,8 @@ type Field struct {
 	NoIndex      bool
 	IndexEmpty   bool
 	IndexMissing bool
-	SuffixTrie   bool // reported only: suffixes can be searched in every field
+	SuffixTrie   bool // reported only: suffixes can be searched without it
+	NoSuffixes   bool // NOSUFFIXTRIE
 
 	Weight float64 // TEXT
 	NoStem bool    // TEXT
@@ -43,6 +44,8 @@ type Field struct {
 	CaseSensitive bool   // TAG
 
 	Vector vector.Config // VECTOR
+
+	following int // arguments of the definition after those of the field
 }
 
 // fieldOptions are the types that each option applies to. nil: all types.
@@ -52,7 +55,7 @@ var fieldOptions = map[string][]Type{
 	"WEIGHT": {Text}, "NOSTEM": {Text}, "PHONETIC": {Text}, "SEPARATOR": {Tag}, "CASESENSITIVE": {Tag},
 }
 
-func readField(a *Args, json bool) *Field {
+func readField(a *Args, json bool, accepts func(*Field, string) bool) *Field {
 	f := &Field{Identifier: a.String("a field"), Weight: 1}
 	if f.Name = f.Identifier; a.Take("AS") {
 		f.Name = a.String("AS")
@@ -74,9 +77,10 @@ func readField(a *Args, json bool) *Field {
 	default:
 		a.Fail("Invalid field type for field `%.100s`", f.Name)
 	}
-	for a.More() && f.accepts(a.Peek()) {
+	for a.More() && accepts(f, a.Peek()) {
 		f.readOption(a)
 	}
+	f.following = len(a.Rest())
 	return f
 }
 
@@ -102,7 +106,7 @@ func (f *Field) accepts(word string) bool {
 func (f *Field) readOption(a *Args) {
 	switch option := a.Keyword(); option {
 	case "SORTABLE":
-		f.Sortable = true
+		f.Sortable = f.Type != Vector
 	case "UNF":
 		f.Unnormalized = true
 	case "NOINDEX":
@@ -112,7 +116,9 @@ func (f *Field) readOption(a *Args) {
 	case "INDEXEMPTY":
 		f.IndexEmpty = true
 	case "WITHSUFFIXTRIE":
-		f.SuffixTrie = true
+		f.SuffixTrie, f.NoSuffixes = true, false
+	case "NOSUFFIXTRIE":
+		f.SuffixTrie, f.NoSuffixes = false, true
 	case "NOSTEM":
 		f.NoStem = true
 	case "CASESENSITIVE":

@@ -39,7 +39,12 @@ type Schema struct {
 	OwnStopWords bool
 	Fields       []*Field
 
+	Separators  *text.Separators // PUNCTUATION; nil: the default
+	MinStemSize int              // words with fewer bytes are not found by their stem
+	NoOffsets   bool             // queries may not depend on the positions of words
+
 	byName map[string]*Field
+	valkey bool // it has an option that needs level.ValkeyIndexes
 }
 
 // Field returns the field that queries know by a name, or nil.
@@ -96,6 +101,9 @@ func Parse(args []string) (*Schema, error) {
 // Level returns the format level that a shard needs to store a definition. It does not validate the definition.
 func Level(args []string) int {
 	s, err := Parse(args)
+	if err == nil && s.valkey {
+		return level.ValkeyIndexes
+	}
 	if err == nil && (s.Filter != nil || slices.ContainsFunc(s.Fields, func(f *Field) bool { return f.Vector.Type == vector.BFloat16 })) {
 		return level.IndexOptions
 	}
@@ -149,19 +157,29 @@ func (s *Schema) readOption(a *Args) {
 		}
 	case "MAXTEXTFIELDS", "NOHL":
 		s.Options = append(s.Options, option)
-	case "LANGUAGE_FIELD", "PAYLOAD_FIELD", "TEMPORARY", "NOOFFSETS", "NOFIELDS", "NOFREQS", "SKIPINITIALSCAN", "INDEXALL", "ASYNC":
+	case "LANGUAGE_FIELD", "PAYLOAD_FIELD", "TEMPORARY", "NOFIELDS", "NOFREQS", "INDEXALL", "ASYNC":
 		a.Unsupported(option)
 	default:
-		a.Unknown()
+		s.readValkeyOption(option, a)
 	}
 }
 
+// readFields takes the options of valkey-search as such only if they cannot be the names of fields, as they may be in
+// a stored definition.
 func (s *Schema) readFields(a *Args) {
+	before := *a
+	if s.readFieldsWith(a, (*Field).accepts); a.Err() != nil {
+		*a, s.Fields, s.byName, s.valkey = before, nil, map[string]*Field{}, true
+		s.readFieldsWith(a, (*Field).acceptsInValkey)
+	}
+}
+
+func (s *Schema) readFieldsWith(a *Args, accepts func(*Field, string) bool) {
 	if !a.More() {
 		a.Fail("Fields arguments are missing")
 	}
 	for a.More() {
-		f := readField(a, s.JSON)
+		f := readField(a, s.JSON, accepts)
 		switch {
 		case s.byName[f.Name] != nil:
 			a.Fail("Duplicate field in schema - %.100s", f.Name)

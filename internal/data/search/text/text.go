@@ -21,14 +21,48 @@ func IsSeparator(r rune) bool {
 	return r != '_' && r != '\\'
 }
 
+// Separators are the ASCII characters that separate words in an index with PUNCTUATION. nil stands for IsSeparator.
+type Separators [utf8.RuneSelf]bool
+
+// With returns these separators, white space, control characters, and the ASCII characters of punctuation. A backslash
+// remains the escape.
+func (sep Separators) With(punctuation string) *Separators {
+	for c := range rune(len(sep)) {
+		sep[c] = sep[c] || c == ' ' || unicode.IsControl(c) || c != '\\' && strings.ContainsRune(punctuation, c)
+	}
+	return &sep
+}
+
+// Has reports whether r ends a word unless it is escaped.
+func (sep *Separators) Has(r rune) bool {
+	if sep == nil {
+		return IsSeparator(r)
+	}
+	return r < utf8.RuneSelf && sep[r]
+}
+
+// Punctuation returns the visible separators.
+func (sep *Separators) Punctuation() string {
+	var all []rune
+	for r := '!'; r <= '~'; r++ {
+		if sep.Has(r) {
+			all = append(all, r)
+		}
+	}
+	return string(all)
+}
+
 // IsSpace reports whether r is ASCII white space.
 func IsSpace(r rune) bool { return r == ' ' || '\t' <= r && r <= '\r' }
 
+// Word is Separators.Word with the default separators.
+func Word(s string) (word string, n int) { return (*Separators)(nil).Word(s) }
+
 // Word returns the word with which s begins, without its escapes, and its length in s.
-func Word(s string) (word string, n int) {
+func (sep *Separators) Word(s string) (word string, n int) {
 	for n < len(s) {
 		r, size := utf8.DecodeRuneInString(s[n:])
-		if IsSeparator(r) {
+		if sep.Has(r) {
 			break
 		}
 		n += size + escaped(s[n:])
@@ -63,9 +97,9 @@ func Unescape(s string) string {
 }
 
 // Words yields the words of s in lower case. They may share memory with s.
-func Words(s string) iter.Seq[string] {
+func (sep *Separators) Words(s string) iter.Seq[string] {
 	return func(yield func(string) bool) {
-		for _, word := range Spans(s) {
+		for _, word := range sep.Spans(s) {
 			if !yield(word) {
 				return
 			}
@@ -77,10 +111,10 @@ func Words(s string) iter.Seq[string] {
 type Span struct{ Start, End int }
 
 // Spans is Words with the place of each word.
-func Spans(s string) iter.Seq2[Span, string] {
+func (sep *Separators) Spans(s string) iter.Seq2[Span, string] {
 	return func(yield func(Span, string) bool) {
 		for at := 0; at < len(s); {
-			word, n := Word(s[at:])
+			word, n := sep.Word(s[at:])
 			if n > 0 && !yield(Span{at, at + n}, Fold(word)) {
 				return
 			}

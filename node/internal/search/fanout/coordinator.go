@@ -108,6 +108,8 @@ type Command struct {
 	Request Request
 	// Patience is how long it is repeated while shards are unavailable.
 	Patience time.Duration
+
+	partial partial
 }
 
 // retry repeats an attempt while it is Unavailable.
@@ -140,56 +142,66 @@ var errGaveUp error = command.Error("CLUSTERDOWN The command needs shards that a
 func (c *Command) gather(ctx context.Context, op Op, unknown error, merge func(*keyspace.IndexDefinition, []*stream) error) error {
 	req := c.Request
 	req.Op = op
-	return c.retry(ctx, req, func(req *Request) (err error) {
+	return c.retry(ctx, req, func(req *Request) error {
 		shards := c.shards()
-		streams, headers := make([]*stream, len(shards)), make([]*Header, len(shards))
+		streams := make([]*stream, len(shards))
 		for i, shard := range shards {
 			streams[i] = start(ctx, req, c.primary(shard))
 			defer streams[i].close()
 		}
-		for i, s := range streams {
-			if headers[i], err = s.header(); err != nil {
-				return err
-			}
+		headers, err := c.partial.headers(streams)
+		if err != nil {
+			return err
 		}
-		current, stale, err := checkHeaders(headers)
+		tolerated := c.partial.tolerated()
+		current, stale, err := checkHeaders(headers, tolerated.Unavailable)
 		switch {
 		case err != nil:
 			return err
 		case current == nil:
 			return unknown
-		case len(stale) > 0:
+		case len(stale) > 0 && !tolerated.Outdated:
 			for i, at := range stale {
 				stale[i] = shards[at]
 			}
+			ctx, cancel := c.partial.boundRefresh(ctx)
+			defer cancel()
 			return c.refreshStale(ctx, stale)
 		}
-		for _, h := range headers {
-			if h.Definition.Build.MustRevert() && op != DeleteDocuments {
+		var usable []*stream
+		for i, h := range headers {
+			if h == nil || slices.Contains(stale, i) {
+				continue
+			}
+			if usable = append(usable, streams[i]); h.Definition.Build.MustRevert() && op != DeleteDocuments {
 				return c.revert(ctx, h.Definition)
 			}
 		}
-		return merge(current, streams)
+		return merge(current, usable)
 	})
 }
 
 // checkHeaders verifies that responses cover each slot exactly once. It returns the current definition of the index, and
-// the positions of the headers that have another one.
-func checkHeaders(headers []*Header) (current *keyspace.IndexDefinition, stale []int, _ error) {
+// the positions of the headers that have another one. With gaps, slots may be missing and headers nil, and the first copy
+// of the definition stands in for that of a missing owner.
+func checkHeaders(headers []*Header, gaps bool) (current *keyspace.IndexDefinition, stale []int, _ error) {
 	var covered slot.Set
 	for _, h := range headers {
+		if h == nil {
+			continue
+		}
 		if twice := covered.Intersect(h.Slots.Set); !twice.Empty() {
 			return nil, nil, unavailablef("slots %.100s have moved during the command", twice)
 		}
-		if covered = covered.Union(h.Slots.Set); h.Slots.Has(command.IndexSlot) {
+		if covered = covered.Union(h.Slots.Set); h.Slots.Has(command.IndexSlot) || current == nil && !covered.Has(command.IndexSlot) {
 			current = h.Definition
 		}
 	}
-	if missing := slot.All().Minus(covered); !missing.Empty() {
+	if missing := slot.All().Minus(covered); !missing.Empty() && (!gaps || current == nil && missing.Has(command.IndexSlot)) {
 		return nil, nil, unavailablef("no shard serves slots %.100s", missing)
 	}
 	for i, h := range headers {
-		if !SameDefinition(h.Definition, current) {
+		if h != nil && !SameDefinition(h.Definition, current) {
 			stale = append(stale, i)
 		}
 	}

@@ -27,14 +27,20 @@ func TestCheckHeaders(t *testing.T) {
 		headers []*Header
 		stale   []int
 		err     string
+		gaps    bool
 	}{
 		"exact":     {headers: []*Header{header(100, 16383, current), header(0, 99, current)}},
 		"missing":   {headers: []*Header{header(0, 98, current), header(100, 16383, current)}, err: "no shard serves slots 99"},
 		"doubled":   {headers: []*Header{header(0, 100, current), header(100, 16383, current)}, err: "slots 100 have moved"},
 		"no shards": {err: "no shard serves slots 0-16383"},
 		"stale":     {headers: []*Header{header(100, 199, old), header(0, 99, current), header(200, 16383, nil)}, stale: []int{0, 2}},
+
+		"a gap":                {gaps: true, headers: []*Header{header(100, 199, old), nil, header(0, 99, current)}, stale: []int{0}},
+		"without the owner":    {gaps: true, headers: []*Header{nil, header(100, 199, current)}},
+		"and without a copy":   {gaps: true, headers: []*Header{nil, header(100, 16383, nil)}, err: "no shard serves slots 0-99"},
+		"doubled despite gaps": {gaps: true, headers: []*Header{header(0, 100, current), header(100, 199, current)}, err: "slots 100 have moved"},
 	} {
-		d, stale, err := checkHeaders(c.headers)
+		d, stale, err := checkHeaders(c.headers, c.gaps)
 		if c.err != "" && (!isUnavailable(err) || !strings.Contains(err.Error(), c.err)) || c.err == "" && (d != current || !slices.Equal(stale, c.stale)) {
 			t.Errorf("%s: got %v, %v, %v", name, d, stale, err)
 		}

@@ -66,6 +66,7 @@ type Request struct {
 	Command    string            // its full name in lower case
 	Statistics *index.Statistics // of all shards; nil: each shard ranks by its own
 	MayOmit    bool              // the coordinator reads Document.Omitted
+	Valkey     bool              // see search.Request.FollowValkey
 }
 
 // Header says what a response covers. All of that is committed, and was current after the request had arrived.

@@ -31,8 +31,23 @@ func start(ctx context.Context, req *Request, h Handler) *stream {
 }
 
 // header returns the Header with which the response begins.
-func (s *stream) header() (*Header, error) {
-	switch p := <-s.parts; {
+func (s *stream) header() (*Header, error) { return s.headerIn(<-s.parts) }
+
+// headerBefore is header for a caller that waits only until late is closed.
+func (s *stream) headerBefore(late <-chan struct{}) (*Header, error) {
+	select {
+	case p := <-s.parts:
+		return s.headerIn(p)
+	case <-late:
+	}
+	if len(s.parts) > 0 {
+		return s.header()
+	}
+	return nil, Unavailable("a shard has not responded in time")
+}
+
+func (s *stream) headerIn(p *Part) (*Header, error) {
+	switch {
 	case p != nil && p.Header != nil:
 		return p.Header, nil
 	case p == nil && s.err != nil:

@@ -7,7 +7,6 @@ import (
 
 	"github.com/redoubtdb/redoubt/internal/data/search/excerpt"
 	"github.com/redoubtdb/redoubt/internal/data/search/schema"
-	"github.com/redoubtdb/redoubt/internal/data/search/text"
 )
 
 // While a query is evaluated, its terms are recorded as leaves. Scores, proximity and highlighting are computed from
@@ -148,7 +147,7 @@ func (m *Matches) MatchedWords(d *Doc, field *schema.Field, value string) (match
 		return nil
 	}
 	f, position := m.leaves.fields[at], 0
-	for span, word := range text.Spans(value) {
+	for span, word := range m.view.Schema().Separators.Spans(value) {
 		if !m.runner.Spend(lookupWork) {
 			return nil
 		}

@@ -16,12 +16,14 @@ import (
 type Source struct {
 	field []byte
 	path  *jsonpath.Path
+	// NamedBooleans makes Get return true and false, as Valkey does, instead of 1 and 0.
+	NamedBooleans bool
 }
 
 // Source resolves the name of an attribute, a hash field or a JSONPath. An unknown name has no value in any document.
 func (v *View) Source(name string) (Source, error) {
 	if f := v.Schema().Field(name); f != nil {
-		return Source{[]byte(f.Identifier), f.Path}, nil
+		return Source{field: []byte(f.Identifier), path: f.Path}, nil
 	}
 	if !v.Schema().JSON || !strings.HasPrefix(name, "$") {
 		return Source{field: []byte(name)}, nil
@@ -125,6 +127,8 @@ func (c *Content) Get(s Source, asArray bool) (string, bool) {
 		return "", false
 	case asArray:
 		return c.array(matches), true
+	case s.NamedBooleans && matches[0].Kind() == jsondoc.Bool:
+		return matches[0].String(), true
 	}
 	return c.scalar(matches[0])
 }

@@ -29,13 +29,14 @@ type terms struct {
 // dictionary holds the terms of a TEXT or TAG field.
 type dictionary struct {
 	terms
-	language text.Language        // empty: no stemming
-	numbers  shrinkingMap[uint32] // by term: faster than the tree, but not for views
-	byNumber []*posting
-	counts   []uint32 // by number; all 0 outside of frequencies
-	unused   []uint32 // places in byNumber
-	records  int      // pairs of a term and a document
-	bytes    int64
+	language   text.Language        // empty: no stemming
+	minStemmed int                  // bytes of the shortest term that is stemmed
+	numbers    shrinkingMap[uint32] // by term: faster than the tree, but not for views
+	byNumber   []*posting
+	counts     []uint32 // by number; all 0 outside of frequencies
+	unused     []uint32 // places in byNumber
+	records    int      // pairs of a term and a document
+	bytes      int64
 }
 
 // Estimates of memory.
@@ -154,7 +155,7 @@ func (d *dictionary) removeTerm(p *posting) {
 }
 
 func (d *dictionary) inflectionOf(term string) (inflection, bool) {
-	if d.language == "" {
+	if d.language == "" || len(term) < d.minStemmed {
 		return inflection{}, false
 	}
 	stem := d.language.Stem(term)

@@ -111,6 +111,7 @@ func (m *Matches) and(n query.Near, s scope, c *clause) (docs *roaring.Bitmap) {
 		slop = math.MaxInt
 	}
 	if positional && len(c.children) > 1 {
+		m.needOffsets()
 		docs = m.near(docs, c.children, slop, inOrder)
 	}
 	return docs

@@ -165,11 +165,13 @@ func (x *extraction) readValue(in *input, f *schema.Field, v jsondoc.Value) erro
 	case kind == jsondoc.Null:
 	case kind == jsondoc.Array && f.Type == schema.Vector:
 		return in.addVector(f, v)
+	case kind == jsondoc.String && f.Type == schema.Vector:
+		return in.addVectorText(f, v.Str())
 	case v.IsNumber() && f.Type == schema.Numeric:
 		in.numbers = append(in.numbers, v.Float())
 	case kind == jsondoc.Bool && f.Type == schema.Tag:
 		return in.addString(f, strconv.FormatBool(v.Bool()))
-	case kind == jsondoc.String && f.Type != schema.Numeric && f.Type != schema.Vector:
+	case kind == jsondoc.String && f.Type != schema.Numeric:
 		return in.addString(f, v.Str())
 	default:
 		return fmt.Errorf("invalid JSON type: a %s field cannot index a value of type %s", f.Type, kind)
@@ -188,4 +190,13 @@ func (in *input) addVector(f *schema.Field, array jsondoc.Value) error {
 	v, err := f.Vector.FromNumbers(numbers)
 	in.vectors = append(in.vectors, v)
 	return err
+}
+
+// addVectorText reads an array in a string, which is how valkey-search documents a vector in JSON.
+func (in *input) addVectorText(f *schema.Field, text string) error {
+	array, err := jsondoc.Parse([]byte(text))
+	if err != nil || array.Kind() != jsondoc.Array {
+		return fmt.Errorf("invalid JSON type: a %s field cannot index a value of type string, unless it holds an array", f.Type)
+	}
+	return in.addVector(f, array)
 }

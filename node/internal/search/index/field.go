@@ -78,6 +78,7 @@ type field struct {
 	fieldSets
 	dictionary *dictionary   // TEXT and TAG
 	vectors    *vector.Index // VECTOR
+	size       int           // documents that have the field
 }
 
 func newField(s *schema.Schema, def *schema.Field) (f *field, err error) {
@@ -85,6 +86,7 @@ func newField(s *schema.Schema, def *schema.Field) (f *field, err error) {
 	switch {
 	case def.Type == schema.Text && !def.NoStem:
 		f.dictionary = newDictionary(s.Language)
+		f.dictionary.minStemmed = s.MinStemSize
 	case def.Type == schema.Text, def.Type == schema.Tag:
 		f.dictionary = newDictionary("")
 	case def.Type == schema.Vector:
@@ -97,6 +99,12 @@ func newField(s *schema.Schema, def *schema.Field) (f *field, err error) {
 // elements of an array that was appended to.
 func (f *field) update(x *Index, id uint32, old value, in *input) value {
 	v, kept := f.valueOf(in, old.bits)
+	if old.bits != absent {
+		f.size--
+	}
+	if v.bits != absent {
+		f.size++
+	}
 	switch {
 	case f.vectors != nil:
 		f.vectors.Set(id, in.vectors...)
@@ -205,7 +213,7 @@ func (f *field) addTerms(x *Index, id uint32, values []string, from int) []uint3
 		case s == "":
 			add(s)
 		default:
-			for word := range text.Words(s) {
+			for word := range x.schema.Separators.Words(s) {
 				if !x.schema.IsStopWord(word) {
 					add(word)
 				}

@@ -83,6 +83,14 @@ func New(s *schema.Schema) (*Index, error) {
 // Schema returns the definition.
 func (x *Index) Schema() *schema.Schema { return x.schema }
 
+// FieldSizes returns how many documents have each field.
+func (x *Index) FieldSizes() (sizes []int) {
+	for _, f := range x.fields {
+		sizes = append(sizes, f.size)
+	}
+	return sizes
+}
+
 // VectorIndexes returns the vector indexes whose Run the caller must keep running.
 func (x *Index) VectorIndexes() (all []*vector.Index) {
 	for _, f := range x.fields {

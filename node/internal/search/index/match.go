@@ -23,6 +23,8 @@ type Criteria struct {
 	KeepStopWords bool            // they are searched for, and match nothing
 	// Lenient makes a condition on an unknown field match nothing, as in dialect 1. Otherwise it is an error.
 	Lenient bool
+	// NeedsCondition makes a query of stop words an error, as in Valkey. Otherwise it matches nothing.
+	NeedsCondition bool
 	// Allow selects the keys that the search may see. nil: all. It is called without the engine's lock.
 	Allow func(key string) bool
 
@@ -67,6 +69,9 @@ func (v *View) Match(r *Runner, c Criteria) (*Matches, error) {
 		return m, r.Err()
 	}
 	docs := m.evalQuery(nil)
+	if docs == nil && c.NeedsCondition {
+		r.Fail(schema.Reply("Invalid Query Syntax"))
+	}
 	if docs == nil {
 		docs = roaring.New()
 	}
@@ -86,12 +91,28 @@ func (v *View) Match(r *Runner, c Criteria) (*Matches, error) {
 const patternWork = 10
 
 func (v *View) newMatches(r *Runner, c Criteria) *Matches {
+	var err error
+	c.Query, err = c.Query.Split(v.Schema().Separators)
+	r.Fail(err)
 	m := &Matches{view: v, runner: r, criteria: c, ranking: ranking{scorer: c.scorer()}}
+	if c.Proximity != (query.Proximity{}) {
+		m.needOffsets()
+	}
 	if c.Scored && v.Schema().ScoreField != nil {
 		m.scorer = cmp.Or(m.scorer, DocScore)
 	}
 	return m
 }
+
+// needOffsets fails a search that depends on the positions of words, if the index has NOOFFSETS.
+func (m *Matches) needOffsets() {
+	if m.view.Schema().NoOffsets {
+		m.runner.Fail(schema.Reply("Index does not support offsets"))
+	}
+}
+
+// Query is the query as the index has read it; see query.Query.Split.
+func (m *Matches) Query() *query.Query { return m.criteria.Query }
 
 // Total is the number of documents.
 func (m *Matches) Total() int { return m.total }

@@ -99,7 +99,7 @@ func (m *Matches) Top(order Order, k int) ([]Hit, error) {
 	case f.Sortable && f.Type != schema.Geo:
 		m.offer(best, func(d *Doc) SortKey { return m.view.SortKey(d, f) })
 	default:
-		m.offerLoaded(best, Source{[]byte(f.Identifier), f.Path})
+		m.offerLoaded(best, Source{field: []byte(f.Identifier), path: f.Path})
 	}
 	return best.sorted(), m.runner.Err()
 }

@@ -90,6 +90,11 @@ func (m *Matches) term(n query.Term, s scope) *roaring.Bitmap {
 	if n.Form == query.Exact && m.criteria.Ignores(m.view.Schema(), n.Text) {
 		return nil
 	}
+	if (n.Form == query.Suffix || n.Form == query.Infix) && len(fields) > 0 {
+		if fields = slices.DeleteFunc(fields, func(f *fieldView) bool { return f.NoSuffixes }); len(fields) == 0 {
+			m.runner.Fail(schema.Reply("Field does not support suffix search"))
+		}
+	}
 	return m.word(fields, n.Pattern, n.Form == query.Exact && !m.criteria.Verbatim, s)
 }
 
@@ -175,6 +180,7 @@ func (m *Matches) phrase(n query.Phrase, s scope, c *clause) *roaring.Bitmap {
 	if len(words) < 2 {
 		return candidates
 	}
+	m.needOffsets()
 	var u union
 	for _, f := range fields {
 		var sequence []uint32

@@ -43,13 +43,13 @@ func (ft *Commands) fanOut(x *command.Ctx, c Client, args []string) error {
 	id := c.Identity()
 	user := id.Account.User()
 	cmd := &fanout.Command{Coordinator: ft.fanout, Patience: ft.env.HoldTimeout(), Request: fanout.Request{
-		Command: x.Cmd.FullName(), Args: append([]string{string(x.Args[0])}, args...), Proto: x.Out.Proto,
+		Command: x.Cmd.FullName(), Args: append([]string{string(x.Args[0])}, args...), Proto: x.Out.Proto, Valkey: x.Valkey,
 		User: user.Name(), Rules: rulesOf(user), ClientName: id.Name, ClientAddr: id.Addr,
 	}}
 	if len(args) > 0 {
 		cmd.Request.Index = args[0]
 	}
-	task, timeout, err := planFanout(x.Cmd.FullName(), c, args)
+	task, timeout, err := planFanout(x.Cmd.FullName(), c, args, x.Valkey)
 	if err != nil {
 		return err
 	}
@@ -66,16 +66,16 @@ func (ft *Commands) fanOut(x *command.Ctx, c Client, args []string) error {
 }
 
 // planFanout parses a command, so that a malformed one is refused before any shard is asked.
-func planFanout(name string, c Client, args []string) (_ fanoutTask, timeout time.Duration, _ error) {
+func planFanout(name string, c Client, args []string, valkey bool) (_ fanoutTask, timeout time.Duration, _ error) {
 	switch name {
 	case "ft.search":
-		request, err := search.ParseSearch(args)
+		request, err := parseSearch(args, valkey)
 		if err != nil {
 			return nil, 0, err
 		}
 		return searchShards(request), request.Timeout, nil
 	case "ft.aggregate":
-		request, err := search.ParseAggregation(args)
+		request, err := parseAggregation(args, valkey)
 		if err != nil {
 			return nil, 0, err
 		}
@@ -87,7 +87,7 @@ func planFanout(name string, c Client, args []string) (_ fanoutTask, timeout tim
 		}
 		return hybridOnShards(request, cursorOwner(c)), request.Timeout, nil
 	case "ft.explain":
-		request, err := search.ParseSearch(args)
+		request, err := parseSearch(args, valkey)
 		return explainOnShards(request), 0, err
 	case "ft.tagvals":
 		return listTags, 0, nil
@@ -95,7 +95,8 @@ func planFanout(name string, c Client, args []string) (_ fanoutTask, timeout tim
 		request, err := parseCursor(args)
 		return request.findOnAnyNode, 0, err
 	case "ft.info":
-		return describeShards, 0, nil
+		request, err := search.ParseInfo(args, valkey)
+		return describeShards(request), 0, err
 	case "ft._list":
 		return listIndexes, 0, nil
 	case "ft.dropindex":
@@ -108,6 +109,7 @@ func planFanout(name string, c Client, args []string) (_ fanoutTask, timeout tim
 
 func searchShards(request *search.Search) fanoutTask {
 	return func(j *job, c *fanout.Command) error {
+		c.Tolerate(request.Tolerance, request.Timeout)
 		result, err := c.Search(j.Context(), request)
 		if err == nil {
 			request.Write(j.Runner, j.out, result)
@@ -118,6 +120,7 @@ func searchShards(request *search.Search) fanoutTask {
 
 func aggregateShards(request *search.Aggregation, owner aggregate.Owner) fanoutTask {
 	return func(j *job, c *fanout.Command) error {
+		c.Tolerate(request.Tolerance, request.Timeout)
 		result, name, err := c.Aggregate(j.Context(), fanout.Aggregate, request)
 		if err != nil {
 			return err
@@ -164,12 +167,15 @@ func listTags(j *job, c *fanout.Command) error {
 	return err
 }
 
-func describeShards(j *job, c *fanout.Command) error {
-	info, definition, err := c.Info(j.Context(), errUnknownIndex)
-	if err == nil {
-		info.Write(j.out, definition)
+func describeShards(request *search.InfoRequest) fanoutTask {
+	return func(j *job, c *fanout.Command) error {
+		c.Tolerate(request.Tolerance, 0)
+		info, definition, err := c.Info(j.Context(), errUnknownIndex)
+		if err == nil {
+			request.Write(j.out, info, definition)
+		}
+		return err
 	}
-	return err
 }
 
 func listIndexes(j *job, c *fanout.Command) error {

@@ -52,7 +52,7 @@ func Rows(bind func(*command.Ctx) (*Commands, Client)) []*command.Command {
 				if tooLarge(args) {
 					return level.Indexes
 				}
-				return levelOf(name, stringsOf(args[1:]))
+				return levelOf(name, explicitArgs(name, stringsOf(args[1:]), false))
 			}
 		}
 		return c
@@ -68,7 +68,7 @@ func Rows(bind func(*command.Ctx) (*Commands, Client)) []*command.Command {
 		row("ft.aliasupdate", 3, adds, (*Commands).aliasUpdate, "Adds an alias to a search index, or moves it there"),
 		row("ft.aliasdel", 2, writes, (*Commands).aliasDel, "Removes an alias of a search index"),
 		row("ft._list", 1, reads, (*Commands).list, "Lists the search indexes"),
-		row("ft.info", 2, reads, (*Commands).info, "Describes a search index"),
+		row("ft.info", -2, reads, (*Commands).info, "Describes a search index"),
 		row("ft.search", -3, reads, (*Commands).search, "Returns the documents that match a query"),
 		row("ft.aggregate", -3, reads, (*Commands).aggregate, "Groups, transforms and sorts the documents that match a query"),
 		row("ft.hybrid", -3, reads, (*Commands).hybrid, "Combines the results of a text query and a vector query"),
@@ -116,8 +116,12 @@ func (ft *Commands) serve(x *command.Ctx, c Client, h handler) {
 	case tooLarge(x.Args):
 		x.Out.Errorf("ERR a search command may have %d arguments and %d bytes", search.MaxArguments, maxSearchBytes)
 	default:
-		if err := ft.dispatch(x, c, stringsOf(x.Args[1:]), h); err != nil {
-			x.Out.Error(err.Error())
+		if out, proto := x.Out, x.Out.Proto; keepsArrays(x) {
+			out.Proto = 2
+			defer func() { out.Proto = proto }()
+		}
+		if err := ft.dispatch(x, c, explicitArgs(x.Cmd.Name, stringsOf(x.Args[1:]), x.Valkey), h); err != nil {
+			x.Out.Error(errorText(err, x.Args, x.Valkey))
 		}
 	}
 }
@@ -127,10 +131,18 @@ func (ft *Commands) dispatch(x *command.Ctx, c Client, args []string, local hand
 	if intercept := c.Interceptor(); intercept != nil {
 		return intercept(x, c, args, func() error { return local(ft, x, c, args) })
 	}
-	if ft.SpansShards(c.Identity().Cluster) {
+	if ft.SpansShards(c.Identity().Cluster) && !isLocalInfo(x, args) {
 		return ft.fanOut(x, c, args)
 	}
 	return local(ft, x, c, args)
+}
+
+func isLocalInfo(x *command.Ctx, args []string) bool {
+	if x.Cmd.Name != "ft.info" {
+		return false
+	}
+	request, err := search.ParseInfo(args, x.Valkey)
+	return err == nil && request.Local()
 }
 
 // checkNewName validates the name of a new index or alias, of which there are so many already.
@@ -185,9 +197,7 @@ func (ft *Commands) alter(x *command.Ctx, c Client, args []string) error {
 		return err
 	}
 	a := schema.NewArgs(args[1:])
-	if a.Take("SKIPINITIALSCAN") {
-		a.Unsupported("SKIPINITIALSCAN")
-	} else if !a.Take("SCHEMA") || !a.Take("ADD") {
+	if !a.Take("SCHEMA") || !a.Take("ADD") {
 		a.Fail("ALTER must be followed by SCHEMA ADD")
 	}
 	if a.Err() != nil {
@@ -278,14 +288,19 @@ func (ft *Commands) info(x *command.Ctx, c Client, args []string) error {
 	if x.KS.Indexes().Resolve(args[0]) == nil {
 		return errUnknownIndex
 	}
-	definition, err := ft.env.Indexes.Schema(args[0])
+	request, err := search.ParseInfo(args, x.Valkey)
+	if err != nil {
+		return err
+	}
+	info, definition, err := ft.env.Indexes.Info(args[0])
 	if err != nil {
 		return err
 	}
 	if err := permitPrefixes(x, c, definition.Prefixes, command.KeyAccess); err != nil {
 		return err
 	}
-	return ft.env.Indexes.WriteInfo(x.Out, args[0])
+	request.Write(x.Out, info, definition)
+	return nil
 }
 
 // cursorRequest is a parsed FT.CURSOR READ or DEL.

@@ -42,6 +42,7 @@ type job struct {
 	client  Client
 	cmd     *command.Command
 	args    [][]byte
+	valkey  bool         // see command.Ctx.Valkey
 	inPlace *command.Ctx // nil: it runs in the background
 	seq     uint64       // that the reply waits for
 	views   []*search.View
@@ -52,7 +53,7 @@ type job struct {
 // the client's wait.
 func (ft *Commands) run(x *command.Ctx, c Client, timeout time.Duration, task searchTask) *Wait {
 	env, began := &ft.env, time.Now()
-	j := &job{Runner: index.Brief(), out: x.Out, env: env, client: c, cmd: x.Cmd, args: x.Args, inPlace: x}
+	j := &job{Runner: index.Brief(), out: x.Out, env: env, client: c, cmd: x.Cmd, args: x.Args, valkey: x.Valkey, inPlace: x}
 	if !c.CanWait() {
 		ctx, cancel := searchContext(timeout)
 		defer cancel()
@@ -65,7 +66,7 @@ func (ft *Commands) run(x *command.Ctx, c Client, timeout time.Duration, task se
 	}
 	ctx, cancel := searchContext(timeout)
 	w := c.Suspend(x, cancel)
-	j = &job{Runner: env.Indexes.Background(ctx, env.Lock), out: w.Out, env: env, client: c, cmd: x.Cmd, args: w.Args, seq: w.Seq}
+	j = &job{Runner: env.Indexes.Background(ctx, env.Lock), out: w.Out, env: env, client: c, cmd: x.Cmd, args: w.Args, valkey: x.Valkey, seq: w.Seq}
 	go func() {
 		if err := j.run(task); errors.Is(err, index.ErrChanged) {
 			j.Close()
@@ -101,7 +102,7 @@ func (j *job) run(task searchTask) error {
 	if err != nil {
 		j.out.Truncate(before)
 		if j.out.Over = over; !errors.Is(err, index.ErrLong) && !errors.Is(err, index.ErrChanged) {
-			j.out.Error(err.Error())
+			j.out.Error(errorText(err, j.args, j.valkey))
 		}
 	}
 	return err

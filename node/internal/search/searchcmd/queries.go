@@ -12,7 +12,7 @@ import (
 // The handlers of the commands that query an index, on a single shard.
 
 func (ft *Commands) search(x *command.Ctx, c Client, args []string) error {
-	request, err := search.ParseSearch(args)
+	request, err := parseSearch(args, x.Valkey)
 	if err != nil {
 		return err
 	}
@@ -31,7 +31,7 @@ func (ft *Commands) search(x *command.Ctx, c Client, args []string) error {
 }
 
 func (ft *Commands) aggregate(x *command.Ctx, c Client, args []string) error {
-	request, err := search.ParseAggregation(args)
+	request, err := parseAggregation(args, x.Valkey)
 	if err != nil {
 		return err
 	}
@@ -89,7 +89,7 @@ func (ft *Commands) tagVals(x *command.Ctx, c Client, args []string) error {
 }
 
 func (ft *Commands) explain(x *command.Ctx, c Client, args []string) error {
-	request, err := search.ParseSearch(args)
+	request, err := parseSearch(args, x.Valkey)
 	if err != nil {
 		return err
 	}
@@ -110,7 +110,7 @@ func (j *job) writeExplanation(request *search.Search, definition *schema.Schema
 
 // writeAggregation writes a result, or its first page if the request asks for a cursor.
 func (j *job) writeAggregation(request *search.Aggregation, owner aggregate.Owner, result aggregate.Result) error {
-	if request.Pipeline.Cursor == nil {
+	if request.Finish(j.Runner, &result); request.Pipeline.Cursor == nil {
 		search.WriteAggregate(j.Runner, j.out, result)
 		return nil
 	}

@@ -99,7 +99,7 @@ func (r *shardRead) open(h *fanout.Header) (done bool, err error) {
 }
 
 func (r *shardRead) search() error {
-	request, err := search.ParseSearch(r.req.Args[1:])
+	request, err := parseSearch(r.req.Args[1:], r.req.Valkey)
 	if err != nil {
 		return err
 	}
@@ -145,7 +145,7 @@ func (r *shardRead) tags() error {
 func (r *shardRead) statistics() (err error) {
 	var request search.Scoring
 	if r.req.Command == "ft.search" {
-		request, err = search.ParseSearch(r.req.Args[1:])
+		request, err = parseSearch(r.req.Args[1:], r.req.Valkey)
 	} else {
 		request, err = r.parsePipelined()
 	}
@@ -174,7 +174,7 @@ func (r *shardRead) parsePipelined() (search.Pipelined, error) {
 	if r.req.Command == "ft.hybrid" {
 		return search.ParseHybrid(r.req.Args[1:])
 	}
-	request, err := search.ParseAggregation(r.req.Args[1:])
+	request, err := parseAggregation(r.req.Args[1:], r.req.Valkey)
 	if err == nil {
 		request.Unabridged = !r.req.MayOmit
 	}
