@@ -36,6 +36,7 @@ func TestOlderVersionsReadWhatTheyKnow(t *testing.T) {
 		{full, level.Functions, level.Functions}, {full, level.First, level.Functions}, {full, level.Regions + 1, level.Regions + 1},
 		{indexed("SCHEMA FILTER TAG BFLOAT16 TAG"), level.IndexOptions, level.Indexes}, {indexed("FILTER @t SCHEMA t TAG"), level.First, level.IndexOptions},
 		{indexed("SCHEMA v VECTOR FLAT 6 TYPE bfloat16 DIM 1 DISTANCE_METRIC L2"), level.IndexOptions, level.IndexOptions},
+		{indexed("NOOFFSETS SCHEMA t TEXT"), level.First, level.ValkeyIndexes}, {indexed("NOOFFSETS SCHEMA t TEXT"), level.References, level.ValkeyIndexes},
 		{failed, level.Regions, level.IndexFailures},
 		{bare, level.Restores, level.First}, {idempotent, level.StreamDelivery, level.StreamDelivery},
 		{bare, level.Scripts, level.First}, {timed, level.Scripts, level.Imports},

@@ -8,7 +8,6 @@ import (
 	"io"
 	"os"
 	"path/filepath"
-	"slices"
 	"strconv"
 	"time"
 
@@ -51,10 +50,15 @@ func (w watched) Read(b []byte) (int, error) {
 // that depends on what the data holds now. Earlier versions skip shard state, which they never had, but they must
 // not ignore a shard's ownership.
 func engineOf(ks *keyspace.Keyspace, more merge.Count, at int) int {
+	definitions := level.First
+	for _, d := range ks.Indexes().All() {
+		definitions = max(definitions, schema.Level(d.Args))
+	}
 	switch {
 	case at > level.Regions:
-	case slices.ContainsFunc(ks.Indexes().All(), func(d *keyspace.IndexDefinition) bool { return schema.Level(d.Args) == level.IndexOptions }):
-		at = level.IndexOptions
+		at = max(at, definitions) // imported ones come from no log
+	case definitions >= level.IndexOptions:
+		at = definitions
 	case len(unacceptedIndexes(ks)) > 0:
 		at = level.IndexFailures
 	case ks.Ownership() != nil:
