@@ -190,20 +190,33 @@ func valkeyNumbers(results []jsonResult, single bool) []byte {
 	return append(text, ']')
 }
 
-// assignInTurn ends a JSON.MSET that was checked on the documents as they were. Each path sees the assignments before it,
-// and is skipped if they have put an obstacle in its way. It reports false if it has had to skip one for a limit.
-func assignInTurn(all []*jsonAssignment) (withinLimits bool) {
-	withinLimits = true
+// planInTurn plans again those assignments of a JSON.MSET that follow another to the same key. Each path sees the
+// assignments before it, and is skipped if they have put an obstacle in its way. It works on copies, so that an error
+// changes nothing.
+func (c *Ctx) planInTurn(all []*jsonAssignment) error {
+	previous, copies := map[string]*jsonAssignment{}, map[string]jsondoc.Value{}
 	for _, a := range all {
-		ref, _ := a.c.db().Lookup(a.key)
-		a.doc, a.adds, a.needless = ref.JSON(), false, false
-		err := a.plan(jsonAlways)
+		key := string(a.key)
+		before := previous[key]
+		if previous[key] = a; before == nil {
+			continue
+		}
+		root, copied := copies[key]
+		if !copied && !before.isRoot() {
+			root = before.doc.Root().Clone()
+		}
+		for _, m := range before.targets {
+			jsondoc.Editor{Value: &root}.Set(m.At, before.value.Clone())
+		}
+		copies[key], a.doc, a.adds, a.needless = root, c.KS.NewJSON(root), false, false
+		if err := a.plan(jsonAlways); err != nil && !a.needless {
+			return err
+		}
 		a.targets = outermost(a.targets)
-		if added, replaced := a.sizes(); err == nil && a.c.checkJSONSize(a.size()+added-replaced) == nil {
-			a.assign()
-		} else if !a.needless {
-			withinLimits = false
+		added, replaced := a.sizes()
+		if err := c.checkJSONSize(a.size() + added - replaced); err != nil {
+			return err
 		}
 	}
-	return withinLimits
+	return nil
 }

@@ -69,6 +69,17 @@ func TestJSONInValkeysDialect(t *testing.T) {
 	}
 }
 
+func TestValkeysMSetIsRefusedAsAWhole(t *testing.T) {
+	s := newJSONSubject(t, 2)
+	s.ctx.Valkey = true
+	deep := strings.Repeat(`{"a":`, 100) + `{"x":1}` + strings.Repeat("}", 100)
+	s.converse(`JSON.MSET k $ 1 k $ {"a":0} -> +OK
+		JSON.MSET j $ 1 k $.a ` + deep + ` k $..x ` + deep + ` -> -LIMIT Document path nesting limit is exceeded
+		JSON.MGET k j . -> *2 {"a":0} $-1
+		JSON.MSET k $.a {"long":1,"x":2} k $..* {"p":1,"q":2} k $.*.p [] k $..q 3 k $.a 4 k $.b 5 -> +OK
+		JSON.GET k -> {"a":4,"b":5}`)
+}
+
 func TestImportsIgnoreTheDialect(t *testing.T) {
 	s := newJSONSubject(t, 2)
 	s.ctx.Valkey, s.ctx.Foreign = true, true

@@ -15,6 +15,9 @@ var (
 )
 
 func jsonToggle(c *Ctx) error {
+	if len(c.Args) != 3 && !c.valkeyClient() {
+		return wrongArity(c.Cmd)
+	}
 	path, err := c.optionalPath(c.Args[2:])
 	if err != nil {
 		return err

@@ -252,8 +252,9 @@ func jsonMSet(c *Ctx) (err error) {
 		all, sizes[string(a.key)] = append(all, a), size+added
 	}
 	if c.valkeyClient() && len(sizes) < len(all) {
-		c.okOrNull(assignInTurn(all))
-		return nil
+		if err := c.planInTurn(all); err != nil {
+			return err
+		}
 	}
 	for _, a := range all {
 		ref, _ := c.db().Lookup(a.key) // an earlier assignment may have created it

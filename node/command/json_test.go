@@ -141,6 +141,7 @@ func TestJSONReplies(t *testing.T) {
 		JSON.MERGE k $ {"z":null,"o":{"s":null,"t":{"u":null}}} -> +OK
 		JSON.GET k -> {"a":[3.0,"x",[]],"o":{"a":true,"t":{}},"n":null}
 		JSON.CLEAR k $.a[*] -> :1
+		JSON.TOGGLE k -> -ERR wrong number of arguments for 'json.toggle' command
 		JSON.MSET k $.n 1 j $.a 1 -> -ERR new objects must be created at the root
 		JSON.MSET k $.n 1 j $ [] j . [1] -> +OK
 		JSON.MSET k $.o 1 k $.o.a 2 -> +OK
@@ -176,7 +177,7 @@ func TestJSONArraysOfIntegersStayExact(t *testing.T) {
 		JSON.NUMPOWBY k a[0] 9999999999 -> -ERR numeric overflow
 		JSON.NUMPOWBY k a[0] 63 -> 9223372036854775808
 		JSON.NUMMULTBY k a[1] 2 -> -ERR numeric overflow
-		JSON.NUMMULTBY k a[1] -1 -> -9223372036854775808
+		JSON.NUMMULTBY k $.a[1] -1 -> [-9223372036854775808]
 		JSON.NUMINCRBY k n 1 -> -ERR numeric overflow`)
 }
 
