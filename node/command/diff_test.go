@@ -126,17 +126,28 @@ func (d *driver) run(n int) {
 			requests = append(requests, d.next()...)
 		}
 		n -= batch
-		for _, r := range requests {
-			d.redis.Send(r...)
+		if d.pipeline(requests); d.t.Failed() {
+			return
+		}
+		d.rounds()
+	}
+}
+
+// pipeline sends requests and executes them. It waits for the replies before one that depends on the data.
+func (d *driver) pipeline(requests [][][]byte) {
+	for len(requests) > 0 {
+		d.redis.Send(d.lowerEntriesRead(requests[0])...)
+		n := 1
+		for ; n < len(requests) && len(entriesReadAt(requests[n])) == 0; n++ {
+			d.redis.Send(requests[n]...)
 		}
 		d.redis.Flush()
-		for _, r := range requests {
-			d.step(r, d.redis.Receive())
-			if d.t.Failed() {
+		for _, r := range requests[:n] {
+			if d.step(r, d.redis.Receive()); d.t.Failed() {
 				return
 			}
 		}
-		d.rounds()
+		requests = requests[n:]
 	}
 }
 
@@ -148,9 +159,6 @@ func (d *driver) next() [][][]byte {
 	r := d.gen.request()
 	if d.later == nil && (hasLaterOption(r) || slices.ContainsFunc(r, commandtest.ChangedIn74)) {
 		return nil
-	}
-	if setsEntriesRead(r) && (d.later == nil || d.later.build != testenv.Redis8) {
-		return nil // see TestEntriesReadEqualsRedis8
 	}
 	if strings.EqualFold(r[0], "dbsize") || strings.EqualFold(r[0], "scan") {
 		return [][][]byte{d.purge(), raw(r...)}

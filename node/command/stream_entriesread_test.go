@@ -1,6 +1,7 @@
 package command_test
 
 import (
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -8,14 +9,35 @@ import (
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 )
 
-// setsEntriesRead reports whether a request has a count that Redis 8 may lower, and earlier versions keep.
-func setsEntriesRead(r []string) bool {
-	for i := 1; i < len(r); i++ {
-		if n, _ := strconv.ParseInt(r[i], 10, 64); n > 0 && strings.EqualFold(r[i-1], "ENTRIESREAD") {
-			return true
+// entriesReadAt returns the positions of the values of ENTRIESREAD in a request.
+func entriesReadAt(r [][]byte) (positions []int) {
+	for i := 6; i < len(r) && strings.EqualFold(string(r[0]), "XGROUP"); i++ {
+		if strings.EqualFold(string(r[i-1]), "ENTRIESREAD") {
+			positions = append(positions, i)
 		}
 	}
-	return false
+	return positions
+}
+
+// lowerEntriesRead returns what the server is sent for a request. Only Redis 8 lowers ENTRIESREAD to the entries added,
+// so the others get it lowered. No reply may be pending.
+func (d *driver) lowerEntriesRead(r [][]byte) [][]byte {
+	positions := entriesReadAt(r)
+	if len(positions) == 0 || d.later != nil && d.later.build == testenv.Redis8 {
+		return r
+	}
+	d.both(raw("EXISTS", string(r[2]))) // deletes it if it has expired
+	var added uint64
+	if ref, found := d.subject.ks.DB(d.subject.ctx.DB).Lookup(r[2]); found && ref.Stream() != nil {
+		added = ref.Stream().EntriesAdded()
+	}
+	r = slices.Clone(r)
+	for _, i := range positions {
+		if n, _ := strconv.ParseUint(string(r[i]), 10, 63); n > added && strconv.FormatUint(n, 10) == string(r[i]) {
+			r[i] = strconv.AppendUint(nil, added, 10)
+		}
+	}
+	return r
 }
 
 func TestEntriesReadEqualsRedis8(t *testing.T) {
