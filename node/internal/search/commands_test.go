@@ -120,6 +120,7 @@ func TestRefusals(t *testing.T) {
 		"FT.SEARCH books * LIMIT 1 1000000", "-LIMIT exceeds maximum of 1000000",
 		"FT.SEARCH books «*=>[KNN 1 @v $q]» PARAMS 2 q short DIALECT 2", "-Error parsing vector similarity query: query vector blob size (5)…",
 		"FT.SEARCH books "+strings.Repeat("(", 2000), "-ERR a query may be nested 1024 levels deep",
+		"FT.SEARCH books "+strings.Repeat("x(", 300)+"x"+strings.Repeat(")", 300), "-ERR only alternatives may be nested more than 256 levels deep",
 		"FT.SEARCH books "+strings.Repeat("x|", 10_000)+"x", "-ERR a query may have 10000 terms",
 		"FT.SEARCH books "+strings.Repeat("x", 128<<10+1), "-ERR a query may have 131072 bytes",
 		"FT._LIST", "[books]",

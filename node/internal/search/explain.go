@@ -100,9 +100,6 @@ func (e explainer) list(head string, nodes []query.Node) (lines []string) {
 	return e.block(head, lines)
 }
 
-// deepestIndent bounds how often a line of a deeply nested query is copied.
-var deepestIndent = strings.Repeat("  ", 128)
-
 func (e explainer) block(head string, body []string) []string {
 	const lineWork = 4
 	if body == nil || !e.runner.Spend(lineWork*len(body)) {
@@ -110,10 +107,7 @@ func (e explainer) block(head string, body []string) []string {
 	}
 	lines := []string{head}
 	for _, line := range body {
-		if !strings.HasPrefix(line, deepestIndent) {
-			line = "  " + line
-		}
-		lines = append(lines, line)
+		lines = append(lines, "  "+line)
 	}
 	return append(lines, "}")
 }

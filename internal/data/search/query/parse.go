@@ -37,6 +37,9 @@ func (s source) parse(sep *text.Separators) (*Query, error) {
 	if p.skipSeparators(); p.at < len(p.text) {
 		p.syntaxError()
 	}
+	if p.deep && height(q.Root) > maxHeight {
+		p.fail("ERR only alternatives may be nested more than %d levels deep", maxHeight)
+	}
 	if p.err != nil {
 		return nil, p.err
 	}
@@ -47,6 +50,7 @@ type parser struct {
 	scanner
 	fields       []string // that the operand being read is about
 	depth, terms int
+	deep         bool // depth has exceeded keptDepth
 	inPhrases    *text.Separators
 }
 
@@ -65,6 +69,9 @@ func (p *parser) expression() Node {
 
 func (p *parser) union(more func() bool, operand func() Node) Node {
 	nodes := Or{operand()}
+	if inner, ok := nodes[0].(Or); ok && p.deep {
+		nodes = inner
+	}
 	for more() {
 		nodes = append(nodes, operand())
 	}
@@ -127,7 +134,7 @@ func (p *parser) atText() bool {
 func (p *parser) unary() Node {
 	p.depth++
 	defer func() { p.depth-- }()
-	if p.depth > MaxDepth {
+	if p.deep = p.deep || p.depth > keptDepth; p.depth > MaxDepth {
 		p.fail("ERR a query may be nested %d levels deep", MaxDepth)
 		return nil
 	}

@@ -15,6 +15,10 @@ const (
 	MaxLength = 128 << 10
 	// MaxDepth bounds the nesting of parentheses and operators. RedisVL nests one level for each alternative.
 	MaxDepth = 1024
+	// maxHeight bounds the nodes on a path from the root, because each keeps a set of documents during the evaluation.
+	maxHeight = 4 * keptDepth
+	// keptDepth is the nesting beyond which ((a|b)|c) is read as a|b|c. Some scorers see a difference.
+	keptDepth = 64
 	// MaxTerms bounds the words, tags and other conditions.
 	MaxTerms = 10_000
 )
@@ -151,7 +155,19 @@ func (VectorRange) node() {}
 // Walk calls fn with n and every node below it.
 func Walk(n Node, fn func(Node)) {
 	fn(n)
-	var below []Node
+	for _, child := range children(n) {
+		Walk(child, fn)
+	}
+}
+
+func height(n Node) (h int) {
+	for _, child := range children(n) {
+		h = max(h, 1+height(child))
+	}
+	return h
+}
+
+func children(n Node) (below []Node) {
 	switch n := n.(type) {
 	case And:
 		below = n
@@ -166,7 +182,5 @@ func Walk(n Node, fn func(Node)) {
 	case Weighted:
 		below = []Node{n.Node}
 	}
-	for _, child := range below {
-		Walk(child, fn)
-	}
+	return below
 }
