@@ -75,15 +75,24 @@ func checkParameters(n NodeInfo, primaries []NodeInfo) (err error) {
 	if n.Role != "primary" {
 		return nil
 	}
-	own := strings.Fields(n.Cluster.Parameters)
+	own := sharedParameters(n)
 	for _, member := range primaries {
-		missing := slices.DeleteFunc(strings.Fields(member.Cluster.Parameters), func(p string) bool { return slices.Contains(own, p) })
+		missing := slices.DeleteFunc(sharedParameters(member), func(p string) bool { return slices.Contains(own, p) })
 		if len(missing) == 0 {
 			return nil
 		}
 		err = fmt.Errorf("node %s has %s and node %s does not: set the same there, at its start or with CONFIG SET", member.ID, strings.Join(missing, " "), n.ID)
 	}
 	return err
+}
+
+// sharedParameters includes the dialect, which is Redis's for a version that registers none.
+func sharedParameters(n NodeInfo) []string {
+	dialect := "module-dialect=redis"
+	if n.Dialect.Valkey {
+		dialect = "module-dialect=valkey"
+	}
+	return append(strings.Fields(n.Cluster.Parameters), dialect)
 }
 
 // checkAlike compares the settings that a new node must share with the cluster's primaries.
@@ -98,8 +107,6 @@ func checkAlike(n, member NodeInfo) error {
 		return fmt.Errorf("only one of the nodes %s and %s has an encryption key: give both the same encryption-key", n.ID, member.ID)
 	case member.Encryption.Snapshots && !n.Encryption.Snapshots:
 		return fmt.Errorf("node %s encrypts its snapshots and node %s does not: restart it with encrypt-snapshots", member.ID, n.ID)
-	case n.Dialect.Valkey != member.Dialect.Valkey:
-		return fmt.Errorf("only one of the nodes %s and %s has module-dialect valkey: give both the same setting", n.ID, member.ID)
 	case a.ManagedParameters != b.ManagedParameters:
 		return fmt.Errorf("only one of the nodes %s and %s has managed-parameters: give both the same setting", n.ID, member.ID)
 	}

@@ -104,6 +104,7 @@ type Config struct {
 	ManagedUsers       bool   `setting:"managed-users"`
 	ManagedParameters  bool   `setting:"managed-parameters"`
 	ReplicaFreshReads  bool   `setting:"replica-fresh-reads"`
+	ImplicitReadonly   bool   `setting:"replica-implicit-readonly"`
 	ResumeConnections  string `setting:"resume-connections"`
 	StandbyDisconnect  string `setting:"standby-disconnect"`
 	ModuleDialect      string `setting:"module-dialect"`

@@ -8,8 +8,6 @@ import (
 	"github.com/redoubtdb/redoubt/node/internal/engine"
 )
 
-const dialectParameter = "module-dialect"
-
 func getDialect(e *engine.Engine, _ *settings) string {
 	if e.Dialect.Valkey.Load() {
 		return "valkey"

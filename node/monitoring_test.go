@@ -5,7 +5,8 @@ import (
 	"testing"
 )
 
-func TestRedisExporterReadsAReplica(t *testing.T) {
+// redis_exporter reads keys with commands and scripts, and never sends READONLY.
+func TestImplicitReadonly(t *testing.T) {
 	t.Parallel()
 	primary := startNode(t, nil)
 	talk(t, primary).Expect([2]string{"RPUSH jobs a b", ":2"})
@@ -15,8 +16,9 @@ func TestRedisExporterReadsAReplica(t *testing.T) {
 	waitRole(t, replica, RoleReplica)
 	c := talk(t, replica)
 	for _, step := range [][2]string{
-		{"LLEN jobs", "-READONLY"}, {"CLIENT SETNAME redis_exporter", "+OK"}, {"LLEN jobs", ":2"},
+		{"LLEN jobs", "-READONLY"}, {"CONFIG SET replica-implicit-readonly yes", "+OK"}, {"LLEN jobs", ":2"},
 		{"EVAL return(redis.call(ARGV[1],ARGV[2])) 0 LLEN jobs", ":2"}, {"DEL jobs", "-READONLY"},
+		{"CLIENT CAPA redirect", "+OK"}, {"LLEN jobs", "-RE"}, // REDIRECT, or READONLY until it knows the primary
 	} {
 		if got := c.Ask(step[0]); !strings.HasPrefix(got, step[1]) {
 			t.Errorf("%s: %s, want %s", step[0], got, step[1])

@@ -89,7 +89,7 @@ func TestExpiredInTheTransaction(t *testing.T) {
 	}
 }
 
-// What a node leaves to others says so.
+// What a node leaves to others says so. This one takes no snapshots.
 func TestElsewhere(t *testing.T) {
 	t.Parallel()
 	n := startNode(t, nil)

@@ -138,6 +138,8 @@ var sections = []section{
 			Help: "in a former primary region, disconnect writers, publishers and subscribers, so that they follow a DNS change; auto does so unless an earlier release created the pair"},
 		{Name: "replica-fresh-reads", Kind: Switch, Default: "no", Places: Node | DevConf | Runtime | Group,
 			Help: "make reads on a replica wait until they cannot be stale; a client can override this with CLIENT FRESH"},
+		{Name: "replica-implicit-readonly", Kind: Switch, Default: "no", Places: Node | DevConf | Runtime | Group,
+			Help: "serve reads on a replica's own port without READONLY, as Redis does, for tools such as redis_exporter; clients of a former primary can then read stale data"},
 		{Name: "replica-fresh-timeout", Kind: Integer(1, 60_000), Default: "2000", Places: Runtime | Group,
 			Help: "milliseconds that a fresh read may wait before it fails"},
 		{Name: "appendonly", Kind: text, Default: "yes", Places: Runtime, Fixed: alwaysLogged, NotInGroups: alwaysLogged,

@@ -8,6 +8,7 @@ import (
 
 	"github.com/redoubtdb/redoubt/internal/app/importer/wire"
 	"github.com/redoubtdb/redoubt/internal/base/respreply"
+	"github.com/redoubtdb/redoubt/internal/data/search/schema"
 	"github.com/redoubtdb/redoubt/internal/slot"
 	"github.com/redoubtdb/redoubt/internal/storage/logread"
 	"github.com/redoubtdb/redoubt/internal/storage/logslice"
@@ -33,8 +34,8 @@ func (a *applying) createIndexes(ctx context.Context) (refused, err error) {
 		}
 		refused = nil
 		for _, create := range left {
-			switch _, err := l.conn.Do(create...); {
-			case err == nil, respreply.IndexExists.In(err), respreply.AliasExists.In(err):
+			switch err := l.define(create); {
+			case err == nil, respreply.IndexExists.In(err), respreply.ValkeyIndexExists.In(err), respreply.AliasExists.In(err):
 			case wire.Refused(err) && respreply.Code(err) != "OOM":
 				refused = errors.Join(refused, fmt.Errorf("%w: %q: %w", ErrIndexRefused, create[1], err))
 			default:
@@ -47,6 +48,17 @@ func (a *applying) createIndexes(ctx context.Context) (refused, err error) {
 		return nil, nil // the run that wrote those keys has been here before the definitions moved
 	}
 	return refused, err
+}
+
+// define creates an alias, or an index exactly as it was stored, whatever the node's module-dialect.
+func (l *link) define(create []string) error {
+	if create[0] == "FT.CREATE" {
+		if _, err := l.conn.Do(slices.Concat(create[:2], []string{schema.RedisDefaults}, create[2:])...); !respreply.LegacyNoDialects.In(err) {
+			return err
+		}
+	}
+	_, err := l.conn.Do(create...)
+	return err
 }
 
 // indexesLeft returns the commands for the names that were not written after the plan's position, by a client or by an

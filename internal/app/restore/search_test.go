@@ -29,3 +29,16 @@ func TestSearchFindsRestoredKeys(t *testing.T) {
 		want(2, 0)
 	})
 }
+
+func TestRestoredIndexGetsNoDefaultsOfValkey(t *testing.T) {
+	inShard(t, func(t *testing.T, s *shard) {
+		s.do("FT.CREATE whole ON JSON SCHEMA $.t AS t TAG", "CONFIG SET module-dialect valkey", "FT.CREATE split ON JSON SCHEMA $.t AS t TAG",
+			`JSON.SET k $ {"t":"x,y"}`, "FLUSHALL")
+		s.restore(Request{BeforeFlush: true})
+		for query, want := range map[string]int64{`whole @t:{x\,y}`: 1, "whole @t:{y}": 0, "split @t:{y}": 1} {
+			if got := s.do("FT.SEARCH " + query).At(0).Int(); got != want {
+				t.Errorf("%s finds %d keys, want %d", query, got, want)
+			}
+		}
+	})
+}

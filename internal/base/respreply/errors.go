@@ -26,10 +26,13 @@ const (
 	SaveFailed     Phrase = "BGSAVE failed"
 	IndexExists    Phrase = "Index already exists"
 	AliasExists    Phrase = "Alias already exists"
+
+	ValkeyIndexExists Phrase = "in database 0 already exists"
 )
 
 // Replies of older versions of Redoubt, or of a shard that still has such a node.
 const (
+	LegacyNoDialects   Phrase = "Unknown argument `REDISDEFAULTS`"
 	LegacyRestoreArity Phrase = WrongArity + " for 'liverestore|"
 	LegacyNoSharding   Phrase = "does not support sharded"
 	LegacyFormatLevel  Phrase = "to read level"

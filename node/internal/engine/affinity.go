@@ -47,12 +47,8 @@ func (s *Session) forwards() bool {
 // readsReplica reports whether the client accepts reads from a replica. A cluster client's reads of keys
 // are redirected before this matters; those without keys are fresh reads unless it has sent READONLY.
 func (s *Session) readsReplica() bool {
-	return s.readonly || s.affinity == SentinelReplica || s.peer.Cluster || s.name == exporterName && !s.forwards()
+	return s.readonly || s.affinity == SentinelReplica || s.peer.Cluster || s.e.ImplicitReadonly && s.affinity == ThisNode && !s.followsRedirects
 }
-
-// exporterName is the client name of Prometheus's redis_exporter. It reports on the node that it is connected to,
-// whatever its role, and cannot be made to send READONLY.
-const exporterName = "redis_exporter"
 
 // ListensToPrimary reports whether a client in Sentinel mode has subscribed on the primary, and so
 // must follow it without waiting for its next command. The lock is held.

@@ -13,13 +13,10 @@ type Dialect struct {
 	mismatched atomic.Int64 // see Mismatch; Unix milliseconds
 }
 
-// restoreClient is the name of a live restore. It recreates stored indexes, which must not get Valkey's defaults.
-const restoreClient = "redoubt-restore"
-
-// choose returns command.Ctx.Valkey for a JSON or search command.
+// choose returns command.Ctx.Valkey for a JSON or search command. The name of the library only informs Mismatch.
 func (d *Dialect) choose(s *Session, now int64) (valkey bool) {
 	if d.Valkey.Load() {
-		return s.shardWrite == nil && s.name != restoreClient // a coordinator has applied its own dialect
+		return s.shardWrite == nil // a coordinator has applied its own dialect
 	}
 	if strings.HasPrefix(s.libName, "Glide") || strings.HasPrefix(s.libName, "valkey") || strings.HasPrefix(s.libName, "iovalkey") {
 		d.mismatched.Store(now)

@@ -61,6 +61,8 @@ type Engine struct {
 	Dismissing atomic.Bool // the region is a former primary that sends its clients away, see dismiss.go
 	Dialect    Dialect
 
+	ImplicitReadonly bool // replica-implicit-readonly; under the lock
+
 	LoginKey   *LoginKey
 	Resumables Resumables
 	DataID     atomic.Uint64 // identifies the copy of the data in memory: each load draws a new one

@@ -37,7 +37,8 @@ func TestValkeysDialect(t *testing.T) {
 			t.Errorf("RESP%s: %+v", proto, got)
 		}
 		c.restarted().expect("FT.SEARCH i @t:{y} NOCONTENT", "[1 a]") // in Redis's dialect
-		c.expect("CLIENT SETNAME redoubt-restore", "OK", "FT.CREATE i SCHEMA t TAG", "-Index already exists")
+		c.expect("FT.CREATE whole REDISDEFAULTS ON JSON SCHEMA $.t AS t TAG", "OK", "FT.SEARCH whole @t:{y}", "[0]",
+			"FT.CREATE j REDISDEFAULTS REDISDEFAULTS SCHEMA t TAG", "-Unknown argument `REDISDEFAULTS`")
 	}
 }
 

@@ -34,6 +34,10 @@ func (f *Field) acceptsInValkey(word string) bool {
 	return f.accepts(word) || strings.EqualFold(word, "SORTABLE") || f.Type == Text && strings.EqualFold(word, "NOSUFFIXTRIE")
 }
 
+// RedisDefaults may follow the index's name in FT.CREATE, to store the definition as it is in either dialect. It is not
+// part of the definition.
+const RedisDefaults = "REDISDEFAULTS"
+
 // WithValkeyDefaults spells out where valkey-search reads a definition differently, so that the stored one does not
 // depend on a dialect: it splits JSON tags at commas too, and SORTABLE keeps a value's case. An invalid one is returned as it is.
 func WithValkeyDefaults(args []string) (explicit []string) {

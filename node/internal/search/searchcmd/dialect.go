@@ -16,7 +16,8 @@ import (
 // explicitArgs returns the arguments after a command's name, as they are run.
 func explicitArgs(name string, args []string, valkey bool) []string {
 	switch {
-	case name == "ft.alter" && strings.EqualFold(args[1], "SKIPINITIALSCAN") && len(args) > 4: // all keys are indexed, as after FT.CREATE
+	case name == "ft.alter" && len(args) > 4 && beginsWithOne(args[1:], "SKIPINITIALSCAN"), // all keys are indexed, as after FT.CREATE
+		name == "ft.create" && len(args) > 2 && beginsWithOne(args[1:], schema.RedisDefaults):
 		return slices.Delete(args, 1, 2)
 	case !valkey:
 	case name == "ft.create":
@@ -25,6 +26,11 @@ func explicitArgs(name string, args []string, valkey bool) []string {
 		return slices.Insert(args, 2, "DIALECT", "2") // the client's own overrides it
 	}
 	return args
+}
+
+// beginsWithOne is false for a repeated option, which the next shard would remove after this one has checked the level.
+func beginsWithOne(args []string, option string) bool {
+	return strings.EqualFold(args[0], option) && !strings.EqualFold(args[1], option)
 }
 
 // keepsArrays reports whether a reply has the same form in RESP3 as in RESP2. FT.CURSOR continues that of FT.AGGREGATE.
