@@ -10,7 +10,7 @@ const object = (record) => Object.fromEntries(record.map(({ key, value }) => [ke
 async function main() {
   const client = await (process.argv[2] === 'cluster' ? GlideClusterClient : GlideClient).createClient({
     addresses: [{ host: url.hostname, port: Number(url.port) }],
-    credentials: { password: url.password },
+    credentials: { password: decodeURIComponent(url.password) },
     requestTimeout: 60000,
     advancedConfiguration: { connectionTimeout: 60000 },
   });
@@ -28,7 +28,7 @@ async function main() {
   assert.equal(await GlideJson.numincrby(client, 'part:3', '$.stock', 100), '[103]');
   assert.equal(await GlideJson.type(client, 'part:3'), 'object');
 
-  assert.deepEqual(await GlideFt.list(client), ['parts']);
+  assert.deepEqual(new Set(await GlideFt.list(client)), new Set(['parts'])); // it concatenates the lists of all primaries
   assert.equal((await GlideFt.info(client, 'parts')).num_docs, 10);
   const [count, nearest] = await GlideFt.search(client, 'parts', '@labels:{odd}=>[KNN 2 @at $q]', {
     params: [{ key: 'q', value: Buffer.from(new Float32Array([3.9, 0]).buffer) }],

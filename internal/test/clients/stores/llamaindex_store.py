@@ -1,6 +1,7 @@
 """LlamaIndex's Redis store: a thousand nodes by their IDs, a vector query, and persist()."""
 
 import os
+import sys
 import uuid
 
 from llama_index.core.schema import NodeRelationship, RelatedNodeInfo, TextNode
@@ -12,6 +13,7 @@ def embedding(n):
     return [float(i == n) for i in range(1536)]
 
 
+sys.setrecursionlimit(10_000)  # RedisVL formats its nested filter recursively
 store = RedisVectorStore(redis_url=os.environ["REDIS_URL"])
 ids = [str(uuid.UUID(int=n)) for n in range(1000)]
 source = {NodeRelationship.SOURCE: RelatedNodeInfo(node_id="book")}
