@@ -78,6 +78,9 @@ const (
 	RegistrationCopies = 15
 	// ValkeyIndexes brought valkey-search's options in the definitions of indexes. It shares its level with RegistrationCopies.
 	ValkeyIndexes = RegistrationCopies
+	// Exports brought the stop of writes for an export. An older node would take it for an import, whose cancellation
+	// drops all data. It shares its level with RegistrationCopies.
+	Exports = RegistrationCopies
 
 	// newest is the last row of table.
 	newest = RegistrationCopies
@@ -98,7 +101,7 @@ var table = []Level{
 	{ShortCursors, "scan cursors that fit in 31 bits"},
 	{KeyedLogins, "login proofs that depend on the data key, files with several master keys"},
 	{References, "references to stored values in the replies of forwarded connections"},
-	{RegistrationCopies, "copies of each node's registration in etcd, search indexes with the options of valkey-search"},
+	{RegistrationCopies, "copies of each node's registration in etcd, search indexes with the options of valkey-search, the stop of writes for an export"},
 }
 
 // Level is a step in what is written.
