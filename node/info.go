@@ -38,6 +38,9 @@ func (h host) Details(field infoField, v *engine.View) {
 		importing = 1
 	}
 	field("importing", importing)
+	if v.WriteStop != nil {
+		field("writes_stopped_by_export", 1)
+	}
 	if n.mesh != nil {
 		field("message_feeds", n.mesh.Feeds.Feeds())
 	}

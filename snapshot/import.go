@@ -254,10 +254,10 @@ func (i input) read(in *Imported) (*replay, error) {
 	if err != nil {
 		return nil, err
 	}
-	if st.ks.Import() != nil {
-		st.ks.SetImport(nil)
+	if im := st.ks.Import(); im != nil && !im.IsExport() {
 		in.note("the data was captured during an import and may be incomplete; the new cluster does not resume that import")
 	}
+	st.ks.SetImport(nil)
 	st.ks.SetRestore(nil) // its plan refers to another log
 	st.ks.Replies().Reset(0)
 	return st, nil

@@ -45,7 +45,8 @@ var accessRules = map[string]struct {
 		import|apply import|end import|read import|status info lastsave latency|doctor latency|graph latency|histogram latency|history
 		latency|latest latency|reset liverestore|status liverestore|begin liverestore|watch liverestore|stage liverestore|apply
 		liverestore|cancel module|list module|load module|loadex module|unload monitor pfselftest psync replconf replicaof role save
-		shutdown slaveof slowlog|get slowlog|len slowlog|reset snapshot|begin snapshot|read snapshot|end swapdb sync`},
+		shutdown slaveof slowlog|get slowlog|len slowlog|reset snapshot|begin snapshot|read snapshot|end swapdb sync
+		export|stop export|commit export|resume export|status`},
 }
 
 // checkedByHandler has a request for another user's data, and how its reply begins, for each command that applies

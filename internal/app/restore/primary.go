@@ -150,6 +150,8 @@ func explain(err error) error {
 		return fmt.Errorf("%w: the cluster is a standby in this region, or is switching over; run or resume the restore in the primary region", ErrRequest)
 	case code == "IMPORTING":
 		return ErrImporting
+	case code == "EXPORTING":
+		return fmt.Errorf("%w: an export has stopped the cluster's writes; see `redoubt export --status`", ErrRequest)
 	case code == "OOM":
 		return ErrMemory
 	case code == "RESTORING":

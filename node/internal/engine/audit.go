@@ -22,7 +22,7 @@ var (
 	// write does. Only their denial is audited.
 	polled = strings.Fields(`config|get client|list client|no-evict slowlog|get slowlog|len module|list snapshot|read
 		latency|latest latency|history latency|histogram latency|graph latency|doctor import|status import|apply import|read
-		liverestore|status liverestore|watch liverestore|stage liverestore|apply`)
+		export|status liverestore|status liverestore|watch liverestore|stage liverestore|apply`)
 )
 
 // auditing is the audit log, and what goes there.

@@ -5,6 +5,7 @@ import (
 	"github.com/redoubtdb/redoubt/node/command"
 	"github.com/redoubtdb/redoubt/node/internal/engine/bulk"
 	"github.com/redoubtdb/redoubt/node/resp"
+	"github.com/redoubtdb/redoubt/wal"
 )
 
 // The engine's side of package bulk.
@@ -25,10 +26,10 @@ func newRestorer(e *Engine, shard int) bulk.Restorer {
 }
 
 func bulkRows() []*command.Command {
+	importer := func(x *command.Ctx) (*bulk.Importer, bulk.Client) { return &Of(x).importer, bulkClient{SessionOf(x)} }
 	return []*command.Command{
-		bulk.ImportRow(func(x *command.Ctx) (*bulk.Importer, bulk.Client) {
-			return &Of(x).importer, bulkClient{SessionOf(x)}
-		}),
+		bulk.ImportRow(importer),
+		bulk.ExportRow(importer),
 		bulk.RestoreRow(func(x *command.Ctx) (*bulk.Restorer, bulk.Watcher) {
 			return &Of(x).restorer, bulkClient{SessionOf(x)}
 		}),
@@ -45,8 +46,8 @@ func (e *Engine) requirePrimary() error {
 	return nil
 }
 
-// Importing tells whether an import is under way. If so, the reply to the current command waits until the
-// start of the import is committed. The lock is held.
+// Importing tells whether an import is under way, or an export has stopped writes. If so, the reply to the
+// current command waits until that is committed. The lock is held.
 func (e *Engine) Importing() bool {
 	if e.ks.Import() == nil {
 		return false
@@ -95,4 +96,17 @@ func (c bulkClient) Watched(db int, key []byte) *bulk.Watch {
 		return &w.Watch
 	}
 	return nil
+}
+
+// expireExportStop resumes writes if the switch of an export has run out of time. A batch has begun on a primary.
+func expireExportStop(e *Engine) {
+	if !bulk.StopExpired(&e.ctx) || !e.term.active() || e.pause.at(e.ctx.Now) != pauseNothing || e.term.Admit(0) != nil {
+		return
+	}
+	e.log.Warn("the switch of an export has timed out, resuming writes")
+	_, _ = e.internalUnit(wal.ByExpiry, func() error { // its only error is the term's end, which the node is told, too
+		e.ctx.Mode = command.Primary
+		e.importer.EndStop(&e.ctx)
+		return nil
+	})
 }

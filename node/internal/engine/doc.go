@@ -35,7 +35,7 @@
 //
 //	routing     route.go       served slots, redirects, held requests, CLUSTER
 //	moves       moves.go       changes of ownership, and the keys of moving slots
-//	bulk        bulkwrite.go   IMPORT and LIVERESTORE
+//	bulk        bulkwrite.go   IMPORT, EXPORT and LIVERESTORE
 //	searchcmd   search.go      the FT commands
 //	broker      pubsub.go      pub/sub and keyspace notifications
 //	tracking    tracking.go    client-side caching

@@ -94,10 +94,11 @@ func (x *expiry) inBackground(e *Engine, previous time.Time) (more bool) {
 	e.Broker.ExpireBacklog(now)
 	pace := x.background
 	x.background = expiryPace{}
-	if x.disabled || e.term == nil {
+	if e.term == nil {
 		return false
 	}
-	if e.beginBatch(now); e.ctx.Mode != command.Primary {
+	if e.beginBatch(now); e.ctx.Mode != command.Primary || x.disabled {
+		expireExportStop(e)
 		return false
 	}
 	if !pace.unfinished {

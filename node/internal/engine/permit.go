@@ -65,6 +65,9 @@ func (s *Session) permitQueued(q queued) error {
 // MayReadAnyKey implements command.KeyGuard.
 func (s *Session) MayReadAnyKey(x *command.Ctx) bool { return s.mayUseAllKeys(x, command.KeyAccess) }
 
+// UserHasPassword reports whether a login as the session's user proves anything.
+func (s *Session) UserHasPassword() bool { return !s.user().NoPass() }
+
 // mayUseAllKeys reports whether the user has some kinds of access to every key in the running command.
 func (s *Session) mayUseAllKeys(x *command.Ctx, access command.KeyFlags) bool {
 	u := s.user()

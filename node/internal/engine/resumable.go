@@ -122,7 +122,7 @@ func (r *Resumable) Run(out *resp.Writer, args [][]byte, end, acked uint64) (Ran
 func (r *Resumable) inDoubt() bool { return r.request.end <= r.doubt }
 
 // requeues reports whether the client may already have the reply QUEUED to a command. Such a command is not refused for
-// lack of memory or of room in the log, which EXEC checks again.
+// lack of memory or of room in the log, or for stopped writes, which EXEC checks again.
 func (s *Session) requeues(cmd *command.Command) bool {
 	return s.resumable != nil && s.queues(cmd) && s.resumable.inDoubt() && !broken.Is(broken.RequeueRefused)
 }

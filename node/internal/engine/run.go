@@ -265,8 +265,8 @@ func (e *Engine) admit(s *Session, cmd *command.Command, args [][]byte) error {
 		if flags&command.Write == 0 {
 			return nil
 		}
-		if e.Importing() && !isAbout(cmd, "import") {
-			return bulk.ErrImporting
+		if e.Importing() && !isAbout(cmd, "import") && !isAbout(cmd, "export") && !s.requeues(cmd) {
+			return bulk.WriteRefusal(e.ks)
 		}
 		if s.queues(cmd) { // in EXEC, the rest of the transaction would be committed without it
 			if err := cmd.CheckLevel(args, e.Level()); err != nil || s.requeues(cmd) {

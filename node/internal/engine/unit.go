@@ -121,7 +121,7 @@ func (e *Engine) checkUndeclaredWrite(size int64) error {
 	case e.frozen.by.Load() != nil:
 		return errFrozen
 	case e.Importing():
-		return bulk.ErrImporting
+		return bulk.WriteRefusal(e.ks)
 	}
 	return e.checkWrite(size)
 }

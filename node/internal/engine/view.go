@@ -8,6 +8,7 @@ import (
 	"github.com/redoubtdb/redoubt/node/internal/pubsub/broker"
 	"github.com/redoubtdb/redoubt/node/internal/pubsub/tracking"
 	"github.com/redoubtdb/redoubt/node/internal/script/scripting"
+	"github.com/redoubtdb/redoubt/node/keyspace"
 	"github.com/redoubtdb/redoubt/wal"
 )
 
@@ -29,6 +30,7 @@ type View struct {
 	Importing bool   // the shard follows other servers
 	Blocked   int    // clients that wait for a key or the end of CLIENT PAUSE, or are held
 	Waits     WaitsView
+	WriteStop *keyspace.ExportStop // nil unless an export has stopped writes
 	Expiry    stats.Expiry
 	Watches   WatchesView
 
@@ -70,7 +72,7 @@ func (e *Engine) View() *View {
 		ErrorReplies: e.stats.ErrorReplies, Errors: e.stats.Errors(), ByCommand: e.stats.ByCommand(), Denied: map[acl.Reason]uint64{},
 		Role: e.role, Applied: e.applied, Executed: e.Executed(), Leaving: e.Leaving(), Frozen: e.Frozen() != nil,
 		Blocked: len(e.waits.waiting) + len(e.pause.postponed) + e.Router.Held(),
-		Waits:   e.waits.view(), Importing: e.Importing(), Expiry: e.stats.Expiry,
+		Waits:   e.waits.view(), Importing: e.Importing() && !e.ks.Import().IsExport(), WriteStop: e.ks.Import().ExportStop(), Expiry: e.stats.Expiry,
 		MaxMemoryPolicy: e.evicting.policy.String(), Dataset: e.ks.MemoryUsed(), Arena: e.ks.ArenaStats(),
 	}
 	v.Scripts = e.scripts.cache.Local.View(e.ks.Scripts())

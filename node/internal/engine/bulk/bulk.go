@@ -1,6 +1,6 @@
 // Package bulk implements the commands with which tools write many keys to a running shard. An Importer serves IMPORT,
 // which makes the shard follow other servers. A Restorer serves LIVERESTORE, which writes old values back while
-// clients keep writing.
+// clients keep writing. The Importer also serves EXPORT, which only stops writes.
 //
 // Both store their progress in the keyspace, in the same unit as the keys, so the next primary resumes exactly there.
 // The log holds the usual effects, not the tool's commands. Neither begins while slots are moving, and package
@@ -34,6 +34,8 @@ type Client interface {
 // Unfinished describes the import or live restore that keeps slots from moving. It returns "" if there is none.
 func Unfinished(ks *keyspace.Keyspace) string {
 	switch {
+	case ks.Import().IsExport():
+		return "an export has stopped writes; see `redoubt export --status`"
 	case ks.Import() != nil:
 		return "an import is running; complete or end it first"
 	case ks.Restore().Unfinished():

@@ -68,7 +68,7 @@ func ImportRow(bind func(*command.Ctx) (*Importer, Client)) *command.Command {
 				return
 			}
 			im, c := bind(x)
-			im.write(x, c, run)
+			im.write(x, c, unlessExporting(run))
 		}
 	}
 	status := func(x *command.Ctx) {
@@ -232,7 +232,7 @@ func (im *Importer) status(x *command.Ctx) {
 
 // answerImportState replies with the positions, or with the catalogs.
 func answerImportState(x *command.Ctx, catalogs bool) {
-	if x.KS.Import() == nil {
+	if x.KS.Import() == nil || x.KS.Import().IsExport() {
 		x.Out.Null()
 		return
 	}

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/redoubtdb/redoubt/node/command"
+	"github.com/redoubtdb/redoubt/node/keyspace"
 	"github.com/redoubtdb/redoubt/node/resp"
 )
 
@@ -37,7 +38,7 @@ func (im *Importer) apply(x *command.Ctx, c Client) error {
 		positions, _ := importState(state)
 		sources = len(positions)
 	}
-	if bytes.HasPrefix(source, []byte(catalogPrefix)) {
+	if bytes.HasPrefix(source, []byte(catalogPrefix)) || string(source) == keyspace.ExportEntry {
 		return command.ErrSyntax
 	}
 	if max(len(source), len(position)) > maxImportWord || sources >= maxImportSources {
@@ -109,7 +110,7 @@ func (im *Importer) parse(x *command.Ctx, c Client, words [][]byte) (commands []
 // importable tells whether servers send a command to their replicas to change data. PFCOUNT keeps its result in the key.
 func importable(cmd *command.Command) bool {
 	container, _, _ := strings.Cut(cmd.FullName(), "|")
-	return cmd.Flags&command.Write != 0 && container != "import" && container != "liverestore" || cmd.Name == "pfcount" || cmd.Name == "select"
+	return cmd.Flags&command.Write != 0 && container != "import" && container != "export" && container != "liverestore" || cmd.Name == "pfcount" || cmd.Name == "select"
 }
 
 // run runs the command inside the unit under way.

@@ -146,7 +146,7 @@ func (rs *Restorer) status(x *command.Ctx, _ Watcher) error {
 	case !named && st != nil && st.Owned() != slot.All():
 		return errRestoreSharded
 	case rs.env.Importing():
-		return ErrImporting
+		return WriteRefusal(x.KS)
 	case st.Undecided():
 		x.Out.Map(6)
 		x.Out.BulkString("moving")

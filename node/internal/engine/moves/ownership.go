@@ -73,6 +73,8 @@ func (ex *Executor) ChangeOwnership(ctx context.Context, v *migration.View, deci
 // shard had ownership therefore keeps all slots on it, and can be finished or cancelled.
 func (ex *Executor) refusal() string {
 	switch {
+	case ex.keyspace().Import().IsExport():
+		return fmt.Sprintf("an export has stopped the writes of shard %d", ex.env.Shard)
 	case ex.keyspace().Import() != nil:
 		return fmt.Sprintf("an import into shard %d is in progress", ex.env.Shard)
 	case ex.keyspace().Restore().Unfinished():

@@ -19,9 +19,9 @@ var elsewhere = map[string]string{
 	"failover":     "use `redoubt failover` to make another node the primary",
 	"shutdown":     "stop a node with SIGTERM; a primary fails over first",
 	"migrate":      "a node does not connect to other servers; use DUMP here and RESTORE there",
-	"sync":         "there is no replication stream; SNAPSHOT BEGIN and READ give the data as an RDB file",
-	"psync":        "there is no replication stream; SNAPSHOT BEGIN and READ give the data as an RDB file",
-	"replconf":     "there is no replication stream; SNAPSHOT BEGIN and READ give the data as an RDB file",
+	"sync":         "a node has no replication stream; `redoubt export` serves replicas and `redis-cli --rdb`",
+	"psync":        "a node has no replication stream; `redoubt export` serves replicas and `redis-cli --rdb`",
+	"replconf":     "a node has no replication stream; `redoubt export` serves replicas and `redis-cli --rdb`",
 }
 
 // Instead returns what to do instead of a command that is known but not carried out, or "".
@@ -50,7 +50,7 @@ func elsewhereRows() []*command.Command {
 		row("failover", "6.2.0", -1, command.Admin|command.NoScript|command.Stale),
 		row("shutdown", "1.0.0", -1, command.Admin|command.NoScript|command.Loading|command.Stale|command.NoMulti|command.AllowBusy),
 		row("sync", "1.0.0", 1, files|command.NoMulti),
-		row("psync", "2.8.0", -3, files|command.NoMulti),
+		{Name: "psync", Group: "server", Since: "2.8.0", Arity: -3, Flags: files | command.NoMulti, Handler: psync},
 		row("replconf", "3.0.0", -1, command.Admin|command.NoScript|command.Loading|command.Stale|command.AllowBusy),
 		migrate,
 		{Name: "lastsave", Group: "server", Since: "1.0.0", Arity: 1, Flags: command.Loading | command.Stale | command.Fast,

@@ -1,0 +1,22 @@
+package server
+
+import (
+	"testing"
+
+	"github.com/redoubtdb/redoubt/internal/storage/level"
+)
+
+func TestConnectionsResumeDuringAnExportStop(t *testing.T) {
+	const refusal = "EXPORTING writes are stopped for a switch to another server; see redoubt export --status"
+	s := leadLinksAt(t, level.Exports)
+	written, queued := linkTo(s), linkTo(s)
+	written.lose("INCR n")
+	queued.sendUnheard("MULTI;INCR n")
+	talk(t, s).Ask("EXPORT STOP id 3600000")
+
+	s = s.promoteReplica()
+	written.resumeAt(s)
+	written.want(written.ask("INCR n"), ":1 -"+refusal)
+	queued.resumeAt(s)
+	queued.want(queued.ask("EXEC"), "+OK +QUEUED -EXECABORT Transaction discarded because of: "+refusal)
+}
