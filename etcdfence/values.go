@@ -118,6 +118,7 @@ type NodeInfo struct {
 	SlowScript  NodeScript     `json:"slow_script,omitzero"`
 	Upgrade     NodeUpgrade    `json:"upgrade,omitzero"`
 	Repair      NodeRepair     `json:"repair,omitzero"`
+	WriteStop   NodeWriteStop  `json:"write_stop,omitzero"`
 	Memory      NodeMemory     `json:"memory,omitzero"`
 	Dialect     NodeDialect    `json:"dialect,omitzero"`
 	// LogRetention and LogRetentionSize are its settings of those names; "": of a version without them.
@@ -135,6 +136,12 @@ type NodeInfo struct {
 	SnapshotError string    `json:"snapshot_error,omitempty"`
 	Started       time.Time `json:"started"`
 	Updated       time.Time `json:"updated"` // when this was said
+}
+
+// NodeWriteStop is a primary's report that an export has stopped its writes. At most one field is set.
+type NodeWriteStop struct {
+	Until  time.Time `json:"until,omitzero"`   // when writes resume, unless the switch commits first
+	Target string    `json:"target,omitempty"` // the server that may have been promoted
 }
 
 // NodeMemory is what decides whether a node evicts keys as primary. It is zero for older versions.

@@ -8,6 +8,7 @@ import (
 
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/storage/level"
+	"github.com/redoubtdb/redoubt/node/internal/engine"
 	"github.com/redoubtdb/redoubt/node/internal/replica/acks"
 	"github.com/redoubtdb/redoubt/node/keyspace"
 )
@@ -85,7 +86,7 @@ func (n *Node) register(ctx context.Context) error {
 			n.letClientsGo() // other nodes take them from one that is registered
 			return ctx.Err()
 		}
-		if now := n.registration(); n.offLog.Load() || now.Dropped != said.Dropped || now.ObjectStorage != said.ObjectStorage || now.Role != said.Role || now.Repair != said.Repair || now.Upgrade != said.Upgrade || now.Indexing != said.Indexing || now.Applied != said.Applied || now.Snapshotting != said.Snapshotting || now.SnapshotError != said.SnapshotError || now.SlowReplayFrom != said.SlowReplayFrom || now.UnreadUsers != said.UnreadUsers || now.Encryption != said.Encryption || now.LogRetention != said.LogRetention || n.placementChanged(said.Placement, now.Placement) || now.Cluster != said.Cluster || now.SlowScript != said.SlowScript || now.Memory != said.Memory || now.Dialect != said.Dialect {
+		if now := n.registration(); n.offLog.Load() || now.Dropped != said.Dropped || now.ObjectStorage != said.ObjectStorage || now.Role != said.Role || now.Repair != said.Repair || now.Upgrade != said.Upgrade || now.Indexing != said.Indexing || now.Applied != said.Applied || now.Snapshotting != said.Snapshotting || now.SnapshotError != said.SnapshotError || now.SlowReplayFrom != said.SlowReplayFrom || now.UnreadUsers != said.UnreadUsers || now.Encryption != said.Encryption || now.LogRetention != said.LogRetention || n.placementChanged(said.Placement, now.Placement) || now.Cluster != said.Cluster || now.SlowScript != said.SlowScript || now.Memory != said.Memory || now.Dialect != said.Dialect || now.WriteStop != said.WriteStop {
 			reg.Update(now)
 			said = now
 		}
@@ -105,6 +106,7 @@ func (n *Node) placementChanged(was, is etcdfence.NodePlacement) bool {
 func (n *Node) registration() etcdfence.NodeInfo {
 	info := n.describe()
 	info.Memory, info.Encryption.MasterKeys = describeMemory(n.engine), strings.Join(n.encryption.master.Available(), " ")
+	info.WriteStop = describeWriteStop(n.engine.Published())
 	info.Repair = n.repair.Describe()
 	info.Upgrade = n.upgrade.describe(n.engine.Level())
 	info.Upgrade.Waiting = levelHeldBy(n)
@@ -115,6 +117,17 @@ func (n *Node) registration() etcdfence.NodeInfo {
 		info.Cluster.Access, info.Cluster.Parameters = n.joinTerms.describe()
 	}
 	return info
+}
+
+func describeWriteStop(v *engine.View) etcdfence.NodeWriteStop {
+	switch stop := v.WriteStop; {
+	case stop == nil || v.Role != engine.Primary:
+		return etcdfence.NodeWriteStop{}
+	case stop.Committed():
+		return etcdfence.NodeWriteStop{Target: stop.Target}
+	default:
+		return etcdfence.NodeWriteStop{Until: time.UnixMilli(stop.Until).UTC()}
+	}
 }
 
 // committedSeq is the last committed entry that the node's data has.

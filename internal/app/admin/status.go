@@ -129,7 +129,8 @@ type NodeStatus struct {
 	// EtcdLeaderRTTMicros is its round-trip time to etcd's leader; 0 if unknown.
 	EtcdLeaderRTTMicros int64 `json:"etcd_leader_rtt_us,omitempty"`
 
-	SlowScript etcdfence.NodeScript `json:"slow_script,omitzero"`
+	SlowScript etcdfence.NodeScript    `json:"slow_script,omitzero"`
+	WriteStop  etcdfence.NodeWriteStop `json:"write_stop,omitzero"`
 	// Quarantine says why the node neither serves nor leads, and what ends that.
 	Quarantine string `json:"quarantine,omitempty"`
 	// Saved is the URL of the data that it had when it was last quarantined.
@@ -255,7 +256,7 @@ func nodesOf(cluster string, shard int, nodes []etcdfence.NodeInfo) []NodeStatus
 	all := []NodeStatus{}
 	for _, n := range nodes {
 		if n.Shard == shard {
-			all = append(all, NodeStatus{n.ID, n.Address, n.TLSAddress, n.AZ, n.Role, n.Applied, n.Version, n.Started, n.Snapshotting, n.SnapshotError, n.Encryption, n.Placement.RTT.Microseconds(), n.SlowScript, quarantineText(cluster, n), n.Repair.Saved, n.Repair.Halted})
+			all = append(all, NodeStatus{n.ID, n.Address, n.TLSAddress, n.AZ, n.Role, n.Applied, n.Version, n.Started, n.Snapshotting, n.SnapshotError, n.Encryption, n.Placement.RTT.Microseconds(), n.SlowScript, n.WriteStop, quarantineText(cluster, n), n.Repair.Saved, n.Repair.Halted})
 		}
 	}
 	return all

@@ -65,6 +65,9 @@ func (n Node) judge(r *Report, cluster string) {
 	if what, do := admin.Quarantine(cluster, n.NodeInfo); what != "" {
 		r.flag(condition.NodeQuarantined, Problem, AreaNodes, what, do)
 	}
+	if what, do := admin.WriteStop(cluster, n.WriteStop); what != "" {
+		r.flag(condition.WritesStopped, Warning, AreaNodes, "writes to "+n.ID+" are "+what, do)
+	}
 	if slow := n.SlowScript; slow.Name != "" {
 		r.flag(condition.ScriptBlocksNode, Problem, AreaNodes, fmt.Sprintf("%s is blocked by %s, which started at %s", n.ID, slow, slow.Since.Format(time.RFC3339)),
 			"Send "+slow.KillCommand()+" to "+n.Address+", which rolls back its writes. Set script-time-limit to stop such scripts automatically.")

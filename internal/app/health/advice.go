@@ -38,6 +38,7 @@ var remedies = map[string]struct {
 	condition.ChangeBlocked:       {doctor.AreaNodes, "Fix the cause. `redoubt event ls --resource clusters/{cluster}` shows what the control plane has tried."},
 	condition.NodeQuarantined:     {doctor.AreaNodes, ""},
 	condition.ScriptBlocksNode:    {doctor.AreaNodes, ""},
+	condition.WritesStopped:       {doctor.AreaNodes, ""},
 	condition.EncryptionBlocked:   {doctor.AreaNodes, "Make sure that every machine can reach the bucket and use the cluster's master key."},
 	condition.MemorySpace:         {doctor.AreaLimits, "Delete keys, or run `redoubt cluster update {cluster} --node-memory SIZE`."},
 	condition.SealingStalled:      {doctor.AreaLog, "Do not restart nodes. Restore their write access to the bucket, which `redoubt doctor` tests."},

@@ -119,6 +119,9 @@ func (s subject) checkNode(n Node) {
 	if what, do := admin.Quarantine(s.cluster, n.NodeInfo); what != "" {
 		s.advise(condition.NodeQuarantined, critical, what, do)
 	}
+	if what, do := admin.WriteStop(s.cluster, n.WriteStop); what != "" {
+		s.advise(condition.WritesStopped, warning, "writes to "+n.ID+" are "+what, do)
+	}
 	if slow := n.SlowScript; slow.Name != "" {
 		s.advise(condition.ScriptBlocksNode, critical, fmt.Sprintf("%s is blocked by %s", n.ID, slow), "Send "+slow.KillCommand()+" to "+n.Address+", which rolls back its writes.")
 	}

@@ -111,6 +111,8 @@ func TestDerive(t *testing.T) {
 		{"older node", "unknown ReportMissing shop", func(f *fixture) { f.primary.Vitals = nil }},
 		{"quarantine", "critical NodeQuarantined shop, warning ReplicaMissing shop", func(f *fixture) { f.replica.Repair.Quarantine = "x" }},
 		{"script", "critical ScriptBlocksNode shop", func(f *fixture) { f.replica.SlowScript.Name = "x" }},
+		{"switching", "warning WritesStopped shop", func(f *fixture) { f.cluster.Nodes[0].WriteStop.Until = now }},
+		{"switched", "warning WritesStopped shop", func(f *fixture) { f.cluster.Nodes[0].WriteStop.Target = "x:1" }},
 		{"no data key", "warning EncryptionBlocked shop", func(f *fixture) { f.replica.Encryption.Waits = "x" }},
 		{"blocked", "warning ChangeBlocked shop", func(f *fixture) { f.cluster.Status.Reason = "x" }},
 		{"full memory", "critical MemorySpace shop", func(f *fixture) { f.primary.Vitals.DataBytes = 100 }},

@@ -30,6 +30,7 @@ const (
 	ChangeBlocked       = "ChangeBlocked"
 	NodeQuarantined     = "NodeQuarantined"
 	ScriptBlocksNode    = "ScriptBlocksNode"
+	WritesStopped       = "WritesStopped"
 	EncryptionBlocked   = "EncryptionBlocked"
 	MemorySpace         = "MemorySpace"
 	SealingStalled      = "SealingStalled"

@@ -152,6 +152,9 @@ func printShard(w io.Writer, c *admin.Status, s *admin.ShardStatus, now time.Tim
 	}
 	rows = append(rows, [2]string{"primary", leader})
 	for _, n := range s.Nodes {
+		if what, do := admin.WriteStop(c.Cluster, n.WriteStop); what != "" {
+			rows = append(rows, [2]string{"writes", what + ". " + do})
+		}
 		if n.Quarantine != "" {
 			rows = append(rows, [2]string{"repair", n.Quarantine})
 		}
