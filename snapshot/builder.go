@@ -34,6 +34,8 @@ type order struct {
 	adjust func(*replay) error
 	// skip is merge.Options.Skip. A repair sets it, and runs in a node, which has no memory for a second copy of the data.
 	skip func(seq uint64, why error)
+	// onDisk fails without temporary disk space, instead of loading the shard into memory.
+	onDisk bool
 }
 
 // withLimits returns a copy of a Repo that configures keyspaces in another way.
@@ -111,7 +113,7 @@ func (b builder) build(ctx context.Context, o order, verify func(*replay) error)
 		}
 		return st, nil
 	})
-	if o.skip == nil && (errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT)) {
+	if o.skip == nil && !o.onDisk && (errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT)) {
 		r.log.Warn("no temporary disk space for a merge, loading the whole shard into memory instead", "shard", o.Shard, "err", err)
 		noSpace := err
 		if st, err = r.replayGuarded(ctx, o.Source, o.target.upTo, b.meter); err == nil {

@@ -4,7 +4,7 @@
 //
 // It writes version 10, which an unmodified redis-server 7.0 loads, with two exceptions. A file with expiring
 // hash fields has version 12 and needs Redis 7.4 or later. A file with a JSON document needs a server that
-// has the module type ReJSON-RL (RedisJSON or valkey-json).
+// has the module type ReJSON-RL (RedisJSON or valkey-json). Native writes for one particular server instead.
 //
 // Files are untrusted. Every length is checked against the rest of the file before memory is allocated for
 // it. If the file's size is unknown, memory grows only as bytes arrive. Besides the keyspace, the loader

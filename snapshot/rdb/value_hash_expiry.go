@@ -179,6 +179,10 @@ func (s *skim) expiringHash(typ byte) {
 // expiringHash writes field by field whatever the size: Redis's listpack would have to be in the order of
 // the expiries, and Redis makes one of this when it loads it.
 func (e *encoder) expiringHash(key []byte, h *keyspace.Hash) {
+	if e.native == Valkey9 {
+		e.valkeyHash(key, h)
+		return
+	}
 	earliest := h.FirstExpiry()
 	e.key(typeHashExpiring, key)
 	e.out.uint64(uint64(earliest))

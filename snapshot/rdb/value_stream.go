@@ -257,6 +257,8 @@ func (e *encoder) stream(key []byte, ref keyspace.Ref) {
 	times, told := activeTimes(s)
 	e.streamType = typeStreamListpacks2
 	switch {
+	case e.native != 0:
+		e.streamType = e.native.streamType(s)
 	case !e.bare:
 		if told {
 			e.aux(auxActive, string(times))

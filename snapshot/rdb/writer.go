@@ -65,6 +65,7 @@ type encoder struct {
 	list   listpackBuilder
 	packed []byte // an intset being put together
 
+	native     Native   // 0: Redoubt's own form
 	streamType byte     // of the stream being written
 	delivery   *encoder // writes auxDelivery; nil before the first
 }
