@@ -8,6 +8,7 @@ import (
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/devcmd"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/etcdcmd"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/exit"
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/exportcmd"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/failovercmd"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/flags"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/importcmd"
@@ -55,7 +56,7 @@ or connect to a cluster with --cluster, --etcd and --store. For production, run
 		}
 	}
 	add("run", devcmd.New(), machinecmd.New(), servercmd.NewNode(), servercmd.NewAgent(), servercmd.NewRelay(), servercmd.NewControl(), mirrorcmd.New())
-	add("look", statuscmd.NewStatus(), statuscmd.NewDoctor(), verifycmd.New(), repaircmd.New(), failovercmd.New(), regioncmd.NewStandby(), regioncmd.NewSwitchover(), regioncmd.NewPromote(), reshardcmd.New(), upgradecmd.New(), etcdcmd.New(), snapshotcmd.New(), importcmd.New(), changescmd.NewChanges(), changescmd.NewHistory(), restorecmd.New(), walcmd.New(), recovercmd.New(), statuscmd.NewHealth())
+	add("look", statuscmd.NewStatus(), statuscmd.NewDoctor(), verifycmd.New(), repaircmd.New(), failovercmd.New(), regioncmd.NewStandby(), regioncmd.NewSwitchover(), regioncmd.NewPromote(), reshardcmd.New(), upgradecmd.New(), etcdcmd.New(), snapshotcmd.New(), importcmd.New(), exportcmd.New(), changescmd.NewChanges(), changescmd.NewHistory(), restorecmd.New(), walcmd.New(), recovercmd.New(), statuscmd.NewHealth())
 	add("control", apicmd.NewCluster(), apicmd.NewUser(), apicmd.NewACL(), apicmd.NewParameterGroup(), apicmd.NewHost(), apicmd.NewOperation(), apicmd.NewEvent(), apicmd.NewToken())
 	root.AddCommand(newVersion(), devcmd.NewChild())
 	return root

@@ -20,10 +20,10 @@ var (
 	errHost     = errors.New("the URL's host is not a valid name or IP address: write redis://[user:password@]host:6379, with one host, and an IPv6 address in brackets")
 	errPort     = errors.New("the URL's port must be between 1 and 65535")
 	errScheme   = errors.New("the URL must begin with redis://, or rediss:// for TLS")
-	errSocket   = errors.New("an import cannot use Unix sockets: give the server's TCP address, as redis://host:6379")
+	errSocket   = errors.New("a migration cannot use Unix sockets: give the server's TCP address, as redis://host:6379")
 	errFile     = errors.New("that is a file, not a server: pass it to `redoubt snapshot import`")
-	errSentinel = errors.New("an import cannot use Sentinel: give the address of the primary, as redis://host:6379")
-	errDatabase = errors.New("an import copies all databases and keeps their numbers: remove the database number from the URL")
+	errSentinel = errors.New("a migration cannot use Sentinel: give the address of the primary, as redis://host:6379")
+	errDatabase = errors.New("a migration copies all databases and keeps their numbers: remove the database number from the URL")
 	errPath     = errors.New("the URL must end with the host or port: remove what follows")
 	errLogin    = errors.New("the URL has / ? or # before its @; in a user name or password, write them as %2F %3F %23")
 	errPercent  = errors.New("the URL's user name or password has a % that starts no escape: write it as %25")
@@ -162,7 +162,7 @@ func (s *Server) applyParameter(name, value string) error {
 	case strings.HasPrefix(name, "ssl"), strings.HasPrefix(name, "tls"), strings.Contains(name, "verify"):
 		return errors.New("TLS cannot be configured in the URL, and certificates are always verified: use rediss://, and give the CA separately (--from-ca, --to-ca)")
 	case name != "" && !tuning.MatchString(name):
-		return errors.New("not supported by an import: remove it")
+		return errors.New("not supported by a migration: remove it")
 	}
 	return nil
 }

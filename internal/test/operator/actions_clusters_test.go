@@ -119,6 +119,8 @@ func importRedis(w *world) {
 
 	w.try(m, "import --to shop --switch %s", from)
 	w.try(m, "cluster import cancel shop")
+	w.try(m, "export --cluster shop --switch --to redis://%s", w.network.Expose(source.Addr)) // it is no replica
+	w.try(m, "export --cluster shop --cancel")
 	w.plainly(m, "cluster create %s --acl-name shop --wait %s", name, small)
 	w.do(m, "cluster import start %s --wait %s", name, from)
 	w.do(m, "cluster import cancel %s", name)

@@ -20,7 +20,7 @@ var Commands = struct {
 		"secrets":      {"server token revoke", "server rotate ca", "server rotate tokens", "server rotate master-key"},
 		"undo":         {"restore"},
 		"reshard":      {"cluster create", "reshard", "cluster delete"},
-		"import":       {"import", "cluster import start", "cluster import cancel", "cluster import switch"},
+		"import":       {"import", "export", "cluster import start", "cluster import cancel", "cluster import switch"},
 		"wrong-target": {"snapshot import", "standby create", "mirror", "upgrade finalize", "upgrade rollback"},
 		"etcds":        {"etcd add", "etcd drain", "etcd undrain", "etcd remove"},
 		"restart":      {"server restart"},

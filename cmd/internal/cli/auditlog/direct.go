@@ -19,7 +19,7 @@ import (
 // ChangesData reports whether a command modifies its target. With a direct connection, such a command writes its own
 // audit events.
 func ChangesData(cmd *cobra.Command) bool {
-	return slices.Contains([]string{"failover", "recover", "repair", "reshard", "restore", "create", "import", "rm", "delete", "remove", "gc", "add", "drain", "undrain", "switchover", "promote", "detach", "finalize"}, cmd.Name())
+	return slices.Contains([]string{"failover", "recover", "repair", "reshard", "restore", "create", "import", "export", "rm", "delete", "remove", "gc", "add", "drain", "undrain", "switchover", "promote", "detach", "finalize"}, cmd.Name())
 }
 
 // AddDirectFlags is AddFlags for an operator command, whose stderr is not a log.

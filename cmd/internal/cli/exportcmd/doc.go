@@ -1,0 +1,2 @@
+// Package exportcmd implements `redoubt export`. The work is done by package exporter.
+package exportcmd

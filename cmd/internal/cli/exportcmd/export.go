@@ -1,0 +1,149 @@
+package exportcmd
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"slices"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/auditlog"
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/importcmd"
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/output"
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/target"
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/usage"
+	"github.com/redoubtdb/redoubt/internal/app/exporter"
+	"github.com/redoubtdb/redoubt/internal/app/importer"
+	"github.com/redoubtdb/redoubt/internal/storage/clusterlog"
+	"github.com/redoubtdb/redoubt/node/observer"
+)
+
+// options holds the flags of `redoubt export`.
+type options struct {
+	serving serveOptions
+	to      []string
+	login   *importcmd.ServerOptions
+	targets []importer.Server
+	timeout time.Duration
+
+	turn, cancel, resume, status, asJSON bool
+}
+
+// New returns `redoubt export`.
+func New() *cobra.Command {
+	cmd := &cobra.Command{
+		Use: "export", Short: "Migrate to a running Redis or Valkey server",
+		Long: `Serves Redis's replication protocol from the cluster's log, on one port per shard, until
+it is interrupted. Send REPLICAOF to a Redis or Valkey server to make it follow, which
+erases its data, or use "redis-cli --rdb". Either logs in as a user of the cluster who may
+run PSYNC and read all keys. The export stops at data that the target cannot hold, and at
+a resharding.
+
+While the export runs, a second command with --switch performs the cutover. It checks the
+target, stops the cluster's writes, waits for the last of them, compares the two sides and
+promotes the target. Until the promotion, --timeout or --cancel resumes writes. After it,
+only --resume-writes does. A switch needs a finalized upgrade to format level 15.`,
+		Example: `  redoubt export --cluster shop --to redis://127.0.0.1:7000
+  redoubt export --cluster shop --to redis://127.0.0.1:7000 --status
+  redoubt export --cluster shop --to redis://127.0.0.1:7000 --switch`,
+		Args: func(cmd *cobra.Command, args []string) error {
+			if len(args) > 0 { // not repeated: it may be a URL with a password
+				return usage.Errorf(cmd, "%s takes no arguments: specify the target with --to", cmd.CommandPath())
+			}
+			return nil
+		},
+	}
+	o, f := new(options), cmd.Flags()
+	f.StringArrayVar(&o.to, "to", nil, "target server, as redis[s]://[user:password@]host:port; repeat the flag for each shard, in order")
+	f.BoolVar(&o.turn, "switch", false, "stop the cluster's writes, wait for the target, compare, and promote it")
+	f.DurationVar(&o.timeout, "timeout", 30*time.Second, "with --switch: how long writes may be stopped before the promotion")
+	f.BoolVar(&o.cancel, "cancel", false, "cancel a switch and resume writes, unless the target may have been promoted")
+	f.BoolVar(&o.resume, "resume-writes", false, "resume writes even after a promotion; the target's writes are not copied back")
+	f.BoolVar(&o.status, "status", false, "show whether writes are stopped, and with --to, the target's lag")
+	f.BoolVar(&o.asJSON, "json", false, "with --status: print JSON")
+	o.serving.addFlags(f)
+	o.login = importcmd.AddServerFlags(f, "to", "the target")
+	t := target.AddFlags(cmd)
+	t.Prepare = o.check
+	cmd.RunE = target.Run(t, o.run)
+	return cmd
+}
+
+// check validates the flags and parses the targets.
+func (o *options) check(cmd *cobra.Command) error {
+	actions := len(slices.DeleteFunc([]bool{o.turn, o.cancel, o.resume, o.status}, func(set bool) bool { return !set }))
+	switch serving := slices.IndexFunc(serveFlags, cmd.Flags().Changed); {
+	case actions > 1:
+		return usage.Errorf(cmd, "use only one of --switch, --cancel, --resume-writes and --status")
+	case actions > 0 && serving >= 0:
+		return usage.Errorf(cmd, "--%s belongs to the command that serves the replicas: leave that running, and omit the flag here", serveFlags[serving])
+	case o.turn && len(o.to) == 0:
+		return usage.Errorf(cmd, "specify the server to promote, such as --to redis://new.example.com:6379")
+	case !o.turn && cmd.Flags().Changed("timeout"):
+		return usage.Errorf(cmd, "--timeout needs --switch")
+	case o.timeout < time.Second || o.timeout > time.Hour:
+		return usage.Errorf(cmd, "--timeout must be between 1s and 1h")
+	case o.asJSON && !o.status:
+		return usage.Errorf(cmd, "--json needs --status")
+	case len(o.to) > 0 && cmd.Flags().Changed("to-version"):
+		return usage.Errorf(cmd, "--to asks the target for its version: omit --to-version")
+	}
+	for _, url := range o.to {
+		s, err := o.login.Server(cmd, url)
+		if err != nil {
+			return err
+		}
+		o.targets = append(o.targets, s)
+	}
+	return o.serving.check(cmd)
+}
+
+func (o *options) run(cmd *cobra.Command, s *target.Session, _ []string) (err error) {
+	ctx, cancel := s.WhileRunning(cmd.Context())
+	defer cancel()
+	serves := !o.turn && !o.cancel && !o.resume && !o.status
+	if serves {
+		if s.Log, err = output.NewLogger(cmd.ErrOrStderr(), "info", "text"); err != nil {
+			return err
+		}
+	}
+	nodes := observer.New(s.Fence())
+	defer nodes.Close() // a registration that stays ends with its lease
+	c := exporter.Cluster{Log: s.History(), Standalone: s.Shard, DialPrimary: func(ctx context.Context, shard clusterlog.Shard) (net.Conn, error) {
+		return nodes.DialShard(ctx, shard.Fence, "export "+auditlog.LocalActor())
+	}}
+	shards, err := c.Shards(ctx)
+	switch {
+	case err != nil:
+		return err
+	case len(shards) > 1 && s.Select(target.AllUnlessFlag).Only:
+		return usage.Errorf(cmd, "an export covers all shards of a sharded cluster: omit --shard")
+	case len(o.targets) > 0 && len(o.targets) != len(shards):
+		return usage.Errorf(cmd, "the cluster has %s: give one --to for each, in order", output.Plural(len(shards), "shard", "shards"))
+	case serves:
+		return o.serving.run(ctx, cmd, s, nodes, shards, o.targets)
+	case o.status:
+		return o.printStatus(ctx, cmd.OutOrStdout(), c, shards)
+	case o.turn:
+		return runSwitch(ctx, cmd, exporter.Switch{Cluster: c, Shards: shards, Targets: o.targets, Timeout: o.timeout})
+	}
+	if err = c.Resume(ctx, shards, o.resume); err == nil {
+		_, err = fmt.Fprintln(cmd.OutOrStdout(), "No export stops the cluster's writes now.")
+	}
+	return err
+}
+
+func runSwitch(ctx context.Context, cmd *cobra.Command, s exporter.Switch) error {
+	r, err := s.Run(ctx)
+	if err != nil {
+		return fmt.Errorf("%v", err) // not wrapped: after an interrupt too, the text says whether writes are stopped
+	}
+	for _, note := range r.Notes {
+		fmt.Fprintln(cmd.ErrOrStderr(), "Note:", note)
+	}
+	_, err = fmt.Fprintf(cmd.OutOrStdout(), "Switched in %v, with %s. Point your applications at the target, and stop the export.\n"+
+		"The cluster keeps its data and serves reads, but refuses writes.\n", r.Stopped.Round(time.Millisecond), output.Plural(r.Keys, "key", "keys"))
+	return err
+}

@@ -1,0 +1,132 @@
+package exporter
+
+import (
+	"context"
+	"crypto/tls"
+	"fmt"
+	"net"
+	"slices"
+	"time"
+
+	"github.com/redoubtdb/redoubt/etcdfence"
+	"github.com/redoubtdb/redoubt/internal/app/importer/wire"
+	"github.com/redoubtdb/redoubt/internal/base/backoff"
+	"github.com/redoubtdb/redoubt/internal/base/respreply"
+	"github.com/redoubtdb/redoubt/internal/telemetry/audit"
+)
+
+// The shard's primary decides about logins, so users, rules and the throttling of failed logins are the cluster's own.
+
+const (
+	errUnchecked respreply.Error = "NOMASTERLINK the exporter cannot check the login with the cluster; see its log"
+	errOpenUser  respreply.Error = "DENIED the user has no password, so it can export only over loopback or with a client certificate"
+)
+
+// login is the arguments of AUTH, or nil.
+type login []string
+
+func (l login) user() string {
+	if len(l) == 2 {
+		return l[0]
+	}
+	return "default"
+}
+
+func (l login) send(conn *wire.Conn) (err error) {
+	if l != nil {
+		_, err = conn.Do(append([]string{"AUTH"}, l...)...)
+	} else if _, err = conn.Do("PING"); respreply.Code(err) == "NOPERM" {
+		return nil
+	}
+	return err
+}
+
+func (c *client) authenticate(ctx context.Context, l login) error {
+	err := c.askPrimary(ctx, l.send)
+	if err == nil {
+		c.login = l
+	} else {
+		c.record(audit.Event{Action: "login"}, err) // without the name, which may be a misplaced password
+	}
+	return err
+}
+
+// authorize requires a user who may run PSYNC and read all keys.
+func (c *client) authorize(ctx context.Context, request string) error {
+	err := c.askPrimary(ctx, func(conn *wire.Conn) error {
+		if err := c.login.send(conn); err != nil {
+			return err
+		}
+		reply, err := conn.Do("PSYNC", "EXPORT", c.nc.RemoteAddr().String())
+		if respreply.Code(err) == "ERR" {
+			return respreply.Error("ERR the primary: " + errTooOld.Error())
+		}
+		// Without a password, the cluster relies on its bind address or on client certificates, which this port must not bypass.
+		if err == nil && reply.String() != "OK" && !localOrCertified(c.nc) {
+			return errOpenUser
+		}
+		return err
+	})
+	c.record(audit.Event{Action: "export", Actor: c.login.user(), Command: []string{request}}, err)
+	return err
+}
+
+func localOrCertified(nc net.Conn) bool {
+	if t, ok := nc.(*tls.Conn); ok && len(t.ConnectionState().VerifiedChains) > 0 {
+		return true
+	}
+	addr, ok := nc.RemoteAddr().(*net.TCPAddr)
+	return ok && addr.IP.IsLoopback()
+}
+
+func (c *client) record(e audit.Event, err error) {
+	e.Address, e.Resource = c.nc.RemoteAddr().String(), fmt.Sprint("shard/", c.Shard.Number)
+	if err != nil {
+		if e.Outcome, e.Reason = audit.Failed, respreply.Code(err); wire.Refused(err) {
+			e.Outcome = audit.Denied
+		}
+	}
+	c.server.Audit.Record(e)
+}
+
+// askPrimary runs ask on a new connection. It returns the primary's refusal, or errUnchecked.
+func (c *client) askPrimary(ctx context.Context, ask func(*wire.Conn) error) error {
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+	defer cancel()
+	for wait := (backoff.Backoff{Most: time.Second}); ; {
+		err := c.askOnce(ctx, ask)
+		if err == nil || wire.Refused(err) {
+			return err
+		}
+		if backoff.Sleep(ctx, wait.Next()) != nil {
+			c.log.Warn("cannot check a login", "err", err)
+			return errUnchecked
+		}
+	}
+}
+
+func (c *client) askOnce(ctx context.Context, ask func(*wire.Conn) error) error {
+	if err := c.server.logins.Acquire(ctx, 1); err != nil {
+		return err
+	}
+	defer c.server.logins.Release(1)
+	st, err := c.Shard.Fence.State(ctx)
+	if err != nil {
+		return err
+	}
+	nodes, err := c.Shard.Fence.Peers(ctx)
+	if err != nil {
+		return err
+	}
+	i := slices.IndexFunc(nodes, func(n etcdfence.NodeInfo) bool { return st.Leader != nil && n.ID == st.Leader.NodeID })
+	if i < 0 {
+		return etcdfence.ErrNoLeader
+	}
+	nc, err := c.server.DialNode(ctx, nodes[i])
+	if err != nil {
+		return err
+	}
+	conn := wire.NewConn(ctx, nc)
+	defer conn.Close()
+	return ask(conn)
+}

@@ -1,0 +1,51 @@
+package servers
+
+import (
+	"context"
+	"errors"
+	"net"
+	"strings"
+	"testing"
+
+	"github.com/redis/go-redis/v9"
+
+	"github.com/redoubtdb/redoubt/internal/test/stores"
+	"github.com/redoubtdb/redoubt/internal/test/testenv"
+)
+
+// The cluster is encrypted and has TLS and managed users, and the commands need only its name.
+func TestExportFromAServer(t *testing.T) {
+	testenv.Exhaustive(t)
+	m := newMachine(t, "a", testenv.Redoubt(t))
+	m.Start(m.InitArgs(stores.StartVersityGW(t))...).AwaitReady()
+	app := m.createShop("--num-replicas-per-shard", "0")
+	app.write(m)
+	m.says(0, "snapshot create first --cluster shop")
+
+	const password = "the-password-of-the-replica"
+	ca, listen := testenv.NewTLS(t), testenv.FreeAddr(t)
+	m.Run(0, "user", "create", "export", "--access-string", "on %R~* +psync", "--password-file", ca.Write("password", []byte(password)))
+	m.says(0, "acl update shop --user-names shop,export")
+	addr := testenv.StartRedis(t, "--tls-replication", "yes", "--tls-ca-cert-file", ca.CAFile, "--tls-cert-file", ca.CertFile, "--tls-key-file", ca.KeyFile).Addr
+	target := redis.NewClient(&redis.Options{Addr: addr})
+	defer target.Close()
+	export := "export --cluster shop --to redis://" + addr
+	testenv.Start(t, m.Command(append(strings.Fields(export), "--listen", listen, "--listen-cert", ca.CertFile, "--listen-key", ca.KeyFile, "--listen-client-ca", ca.CAFile)...))
+	host, port, _ := net.SplitHostPort(listen)
+	must(t, target.Do(t.Context(), "CONFIG", "SET", "masteruser", "export", "masterauth", password).Err())
+	must(t, target.Do(t.Context(), "REPLICAOF", host, port).Err())
+	testenv.Eventually(t, patience, "the full sync", func(ctx context.Context) error {
+		if target.SCard(ctx, "orders").Val() == 0 {
+			return errors.New("the target is empty")
+		}
+		return nil
+	})
+	app.write(m)
+	m.says(0, export+" --switch", "Point your applications")
+	if n := target.SCard(t.Context(), "orders").Val(); n != app.written {
+		t.Errorf("the target has %d of %d writes", n, app.written)
+	}
+	m.says(0, "export --cluster shop --status --json", `"writes_stopped": true`, addr)
+	m.says(0, "export --cluster shop --resume-writes")
+	app.write(m)
+}
