@@ -14,6 +14,7 @@ import (
 )
 
 func TestAnotherControlPlaneTakesTheSnapshots(t *testing.T) {
+	testenv.Exhaustive(t)
 	t.Parallel()
 	b, key := newBench(t), keytest.File(t)
 	must(t, b.InitializeCluster(t.Context(), "shop", 2, nil, noProgress))

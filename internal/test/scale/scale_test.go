@@ -63,6 +63,7 @@ func liveHeap() float64 {
 }
 
 func TestCostOfAShardDoesNotGrow(t *testing.T) {
+	testenv.Exhaustive(t)
 	const few, many = 3, 10
 	const tolerance = 1.25 // for the phases of timers, and for longer names
 	a, b := run(t, few), run(t, many)
