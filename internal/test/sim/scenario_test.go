@@ -1,8 +1,10 @@
 package sim
 
 import (
+	"bytes"
 	"context"
 	"io"
+	"log/slog"
 	"net"
 	"sync/atomic"
 	"testing"
@@ -53,12 +55,24 @@ func (n countingNetwork) DialContext(ctx context.Context, network, address strin
 	return n.Network.DialContext(ctx, network, address)
 }
 
+// retryCounter is a log that counts a relay's failed attempts.
+type retryCounter struct{ atomic.Int64 }
+
+func (c *retryCounter) Write(line []byte) (int, error) {
+	c.Add(int64(bytes.Count(line, []byte("does not take a client"))))
+	return len(line), nil
+}
+
 // While etcd is unavailable, replicas keep the deposed primary as their target. A client that waits at a
-// primary port must not keep both nodes busy with TLS handshakes.
+// primary port must not keep both nodes busy with attempts or TLS handshakes.
 func TestRelayBacksOffFromDeposedPrimary(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		var dials atomic.Int64
-		s := Start(t, Options{Nodes: 2, Configure: func(c *node.Config) { c.Network = countingNetwork{c.Network, &dials} }})
+		var retries retryCounter
+		s := Start(t, Options{Nodes: 2, Configure: func(c *node.Config) {
+			c.Network = countingNetwork{c.Network, &dials}
+			c.Logger = slog.New(slog.NewMultiHandler(c.Logger.Handler(), slog.NewTextHandler(&retries, &slog.HandlerOptions{Level: slog.LevelDebug})))
+		}})
 		replica := s.Nodes[0]
 		if replica.Is(node.RolePrimary) {
 			replica = s.Nodes[1]
@@ -77,8 +91,10 @@ func TestRelayBacksOffFromDeposedPrimary(t *testing.T) {
 		if err != nil || len(reply) == 0 || reply[0] != '-' {
 			t.Errorf("the client got %q, %v", reply, err)
 		}
-		// The stream of messages accounts for one a second.
-		if n := dials.Load(); n < 15 || n > 50 {
+		if n := retries.Load(); n < 15 || n > 50 {
+			t.Errorf("%d attempts at the deposed primary while one client waited", n)
+		}
+		if n := dials.Load(); n > 2 { // the attempts share a link, and so does the stream of messages
 			t.Errorf("%d connections to the deposed primary while one client waited", n)
 		}
 	})
