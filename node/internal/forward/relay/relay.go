@@ -149,19 +149,13 @@ func (r *Relay) accept() {
 			}
 			continue
 		}
-		r.run(nc, false, func() error {
-			c, err := r.receive(nc)
-			if err != nil {
-				return err
-			}
-			return r.converse(c)
-		})
+		r.run(nc, false, func() (*Client, error) { return r.receive(nc) })
 	}
 }
 
-// run does something for a client in a goroutine, unless there are too many or the relay is closed.
+// run handles the client that arrive returns, in a goroutine, unless there are too many or the relay is closed.
 // A client that has moved is not told why: it would take the error for a reply.
-func (r *Relay) run(nc net.Conn, moved bool, do func() error) {
+func (r *Relay) run(nc net.Conn, moved bool, arrive func() (*Client, error)) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	full := len(r.conns) >= r.cfg.Most()
@@ -175,14 +169,20 @@ func (r *Relay) run(nc net.Conn, moved bool, do func() error) {
 	}
 	r.conns[nc] = struct{}{}
 	r.wg.Go(func() {
-		err := do()
+		c, err := arrive()
+		if err == nil {
+			err = r.converse(c)
+		}
+		// This precedes Serve, after which Close must leave the connection open and GoOn may register it again.
 		r.mu.Lock()
 		delete(r.conns, nc)
 		r.mu.Unlock()
 		if err != nil {
 			nc.Close()
 			r.cfg.Logger.Debug("a client is not passed on any more", "addr", nc.RemoteAddr(), "err", err)
+			return
 		}
+		r.cfg.Serve(r, c)
 	})
 }
 
@@ -196,7 +196,7 @@ func turnAway(nc net.Conn, why string) {
 }
 
 // GoOn takes back a client that this node has served and that has to go on elsewhere.
-func (r *Relay) GoOn(c *Client) { r.run(c.Conn, true, func() error { return r.converse(c) }) }
+func (r *Relay) GoOn(c *Client) { r.run(c.Conn, true, func() (*Client, error) { return c, nil }) }
 
 // Close ends the accepting and all conversations that are passed on, and waits. A nil Relay has
 // nothing to close.
@@ -241,7 +241,7 @@ func (r *Relay) receive(nc net.Conn) (*Client, error) {
 var errEnded = errors.New("the conversation has ended")
 
 // converse lets a client talk to the node that it has come for, and to the next one when that
-// has to go on elsewhere. It returns nil when this node serves it now.
+// has to go on elsewhere. It returns nil when this node is to serve it.
 func (r *Relay) converse(c *Client) (err error) {
 	c.lane = r.loops.nextLane()
 	v := r.begin()
@@ -264,7 +264,6 @@ func (r *Relay) converse(c *Client) (err error) {
 			return err
 		}
 		if link.up == nil {
-			r.cfg.Serve(r, c)
 			return nil
 		}
 		if link.resumable {

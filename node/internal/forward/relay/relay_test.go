@@ -175,3 +175,21 @@ func TestCloseWhileClientsWait(t *testing.T) {
 	}
 	<-waiting // the test's end closes the relay, long before the client's patience
 }
+
+// A client stops being the relay's before the node gets it, so the node can give it back at once, even at the limit.
+func TestClientIsReleasedBeforeItIsServed(t *testing.T) {
+	r := start(t, func(cfg *Config) {
+		serve := cfg.Serve
+		cfg.Most = func() int { return 1 }
+		cfg.Serve = func(r *Relay, c *Client) {
+			if c.State == nil {
+				r.GoOn(&Client{Conn: c.Conn, State: []byte("{}"), Early: c.Early})
+				return
+			}
+			serve(r, c)
+		}
+	})
+	if got := talk(t, r, "P"); got != "served P\n" {
+		t.Errorf("got %q", got)
+	}
+}
