@@ -255,6 +255,7 @@ func TestJSONMSetCountsNamesThatItAddsAgain(t *testing.T) {
 
 func TestJSONEditsCostWhatTheyChange(t *testing.T) {
 	s := newJSONSubject(t, 2)
+	s.unmoved = true
 	s.ask("JSON.SET", "k", "$", `{"list":[`+repeatJSON(20000, "%d")+`],`+repeatJSON(30000, `"f%d":{"n":1,"s":"some text"}`)+`}`)
 	s.ask("JSON.SET", "k", "$.new", "1") // the members' slice grows once
 	s.ask("JSON.ARRAPPEND", "k", "$.list", "1")

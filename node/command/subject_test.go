@@ -31,6 +31,7 @@ type subject struct {
 	rebuiltReplayer *command.Replayer
 
 	strict  bool // check every change against what was reported
+	unmoved bool // do not defragment after each command, which allocates
 	touched map[dbKey]bool
 	flushed map[int]bool
 	events  []string // keyspace notifications of the sequence
@@ -101,8 +102,10 @@ func (s *subject) do(args [][]byte) ([]byte, *command.Command) {
 	s.ctx.Args, s.ctx.Cmd = args, cmd
 	cmd.Handler(&s.ctx)
 	s.ks.Reclaim() // as a node does: reply, effects and events have to be copies by now
-	if p := s.ks.MoveAllRecords(); p.Refused > 0 {
-		s.t.Errorf("%q left %d records that no table refers to", args, p.Refused)
+	if !s.unmoved {
+		if p := s.ks.MoveAllRecords(); p.Refused > 0 {
+			s.t.Errorf("%q left %d records that no table refers to", args, p.Refused)
+		}
 	}
 	s.replicate()
 	if s.strict {
