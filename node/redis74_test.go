@@ -106,7 +106,8 @@ var otherRows = map[string]string{
 // of its options is taken, or refused in the same words. What is refused as a whole has its reason in refusal.
 func TestAllOfTheVersionIsThere(t *testing.T) {
 	t.Parallel()
-	theirs, ours := testenv.Redis74.Start(t).Addr, startNode(t, nil).Addr()
+	snapshots, _ := snapshotProgram(t, "") // for BGSAVE
+	theirs, ours := testenv.Redis74.Start(t).Addr, startNode(t, func(cfg *Config) { cfg.Snapshots = snapshots }).Addr()
 	// Examples change connections and end them, so each has its own.
 	ask := func(addr, setup string, request ...string) commandtest.Value {
 		c := commandtest.Dial(t, addr)
