@@ -39,9 +39,8 @@ func startInstalled(tb testenv.TB, bin string) *server {
 	return s
 }
 
-// startSecured starts a server whose clients use TLS and a password.
-func (r reference) startSecured(tb testenv.TB, files *testenv.TLS, durability setup, args ...string) *server {
-	s := r.startTLS(tb, files, durability, args...)
+// secure makes the clients of a reference server use its TLS port and a password.
+func (s *server) secure(tb testenv.TB, files *testenv.TLS) *server {
 	password := rand.Text()
 	_, err := do(context.Background(), s.addr, "CONFIG", "SET", "requirepass", password)
 	check(tb, err)
@@ -54,7 +53,7 @@ func (b *bencher) runInstalled(ctx context.Context, h *testenv.Program, c config
 	b.say("installing a server")
 	files, servers := testenv.NewTLS(h), []*server{startInstalled(h, c.redoubt)}
 	for _, r := range references {
-		servers = append(servers, r.startSecured(h, files, inMemoryOnly), r.startSecured(h, files, withFsync, durable...))
+		servers = append(servers, r.startTLS(h, files, inMemoryOnly).secure(h, files), r.startTLS(h, files, withFsync, durable...).secure(h, files))
 	}
 	t := &table{title: "As installed, all servers with TLS and a password"}
 	defer t.write(out)
@@ -87,6 +86,7 @@ func (b *bencher) runLayers(ctx context.Context, h *testenv.Program, c config, o
 }
 
 // compare measures GET and SET with our own load generator, because redis-benchmark's time includes the TLS handshakes.
+// Reference servers are read without persistence, and written with it.
 func (b *bencher) compare(ctx context.Context, servers []*server, report func(benchCase, []contestant, []result)) error {
 	for _, s := range servers {
 		if err := b.fill(ctx, s); err != nil {
@@ -102,7 +102,7 @@ func (b *bencher) compare(ctx context.Context, servers []*server, report func(be
 			if k.Op == opSet {
 				l.writes = allWrites
 			}
-			if competes(s, k) {
+			if its, isReference := setupOf(s.name); !isReference || (its == withFsync) == (k.Op == opSet) {
 				all = append(all, contestant{s.name, func(ctx context.Context, requests int) (sample, error) {
 					l.requests = requests
 					return s.timed(func() (sample, error) { return l.run(ctx) })

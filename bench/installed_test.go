@@ -62,6 +62,7 @@ func TestInstalled(t *testing.T) {
 	check(t, run(testContext(t), c, &out, t.Output()))
 	for _, row := range []string{
 		"GET | 2 | 1 | " + redoubtServer, "SET | 2 | 1 | " + valkey9.named(withFsync), "SET | 2 | 1 | none", "SET | 2 | 1 | + etcd-roles", "lone SET | 1",
+		"lone SET, Valkey 9.1 with WAIT 1 0 and WAITAOF 1 1 0 | 1", "SET at 2,000/s, Valkey 9.1 with WAITAOF 1 1 0 | 64",
 	} {
 		if !regexp.MustCompile(regexp.QuoteMeta("\n| "+row+" | ") + "[1-9]").MatchString(out.String()) {
 			t.Errorf("no throughput for %q in\n%s", row, &out)

@@ -37,6 +37,7 @@ type load struct {
 	others   []string // further servers; each has the same share of clients and of requests
 	prefixes []string // of the keys at addr and at each of others; nil: none
 	first    []string // a command that each client begins with
+	last     []string // inline commands that end each batch, and may have any reply but an error
 }
 
 const (
@@ -181,11 +182,19 @@ func (c *loadClient) batch(first int) error {
 		c.out = appendCommand(c.out, "WAIT", []byte(strconv.Itoa(c.wait)), []byte("0"))
 		c.kinds = append(c.kinds, ':')
 	}
+	for _, command := range c.last {
+		c.out = append(append(c.out, command...), "\r\n"...)
+	}
 	if _, err := c.conn.Write(c.out); err != nil {
 		return err
 	}
 	for _, kind := range c.kinds {
 		if err := c.expect(kind); err != nil {
+			return err
+		}
+	}
+	for range c.last {
+		if _, err := readReply(c.r); err != nil {
 			return err
 		}
 	}

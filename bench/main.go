@@ -4,8 +4,9 @@
 //
 // -ops installed measures one `redoubt server` through its printed URL, against reference servers with TLS and a password.
 // A server has no switches for its layers, so -ops layers assembles them by hand and adds those of -layers one at a time.
-// -ops installed-zones has them all, in three zones. Unlike a server, both use `redoubt relay --nodes`, run no control
-// plane, and have no TLS between etcd's members. Their CPU time includes the clients' handshakes, so prefer -seconds 3.
+// -ops installed-zones has them all, in three zones, against Valkey with two replicas and WAITAOF. Unlike a server, both
+// use `redoubt relay --nodes`, run no control plane, and have no TLS between etcd's members.
+// Their CPU time includes the clients' handshakes, so prefer -seconds 3.
 //
 // It measures write latency across three simulated zones (-ops zones), as a multiple of a bare put at etcd's leader.
 //
@@ -119,7 +120,7 @@ func main() {
 
 func parseFlags(args []string, usage io.Writer) (config, error) {
 	c := config{options: options{clients: []int{50, 1}, pipelines: []int{1, 16}}, regionMB: []int{100, 1000}, layers: allLayers}
-	sets, ops := setSingle+","+setThree, "zones,get,get-tls,set,mix,forwarded,proxy,bullmq,cluster,regions"
+	sets, ops := setSingle+","+setThree, "installed,installed-zones,zones,get,get-tls,set,mix,forwarded,proxy,bullmq,cluster,regions"
 	f := flag.NewFlagSet("bench", flag.ContinueOnError)
 	f.SetOutput(usage)
 	f.IntVar(&c.rounds, "rounds", 3, "measurements of each server in each case; medians are reported")

@@ -48,7 +48,7 @@ func (p paced) run(ctx context.Context) (sample, error) {
 		})
 	}
 	wg.Wait()
-	took := time.Since(start)
+	took := min(time.Since(start), p.length) // the last reply may be late
 	var all histogram
 	for i := range times {
 		all.merge(&times[i])

@@ -76,8 +76,8 @@ func startZonedShard(tb testenv.TB, c config, on layers) *zonedShard {
 	return z
 }
 
-// setters connects clients that each send one SET per call. Their connections end with ctx.
-func (b *bencher) setters(ctx context.Context, s *server, n int) (clients []func(context.Context) error, err error) {
+// setters connects clients that each send one SET per call, pipelined with the waits. Their connections end with ctx.
+func (b *bencher) setters(ctx context.Context, s *server, n int, waits ...string) (clients []func(context.Context) error, err error) {
 	for i := range n {
 		conn, err := s.login.dial(ctx, s.addr)
 		if err != nil {
@@ -85,7 +85,7 @@ func (b *bencher) setters(ctx context.Context, s *server, n int) (clients []func
 		}
 		context.AfterFunc(ctx, func() { conn.Close() })
 		c := &loadClient{
-			load: load{pipeline: 1, writes: allWrites, keys: b.keys, size: b.size},
+			load: load{pipeline: 1, writes: allWrites, keys: b.keys, size: b.size, last: waits},
 			conn: conn, r: respreply.NewReader(conn), rng: rand.New(rand.NewPCG(1, uint64(i))),
 		}
 		clients = append(clients, func(context.Context) error { return c.batch(0) })
@@ -95,8 +95,9 @@ func (b *bencher) setters(ctx context.Context, s *server, n int) (clients []func
 
 // zoneLoad is a row of the table, and its measurements.
 type zoneLoad struct {
-	name string
-	bare bool // its requests go to etcd
+	name  string
+	bare  bool    // its requests go to etcd
+	other *server // or to this reference server
 	paced
 	samples         []sample
 	writes, appends int
@@ -127,6 +128,13 @@ func (b *bencher) runZones(ctx context.Context, h *testenv.Program, c config, on
 	}
 	putInterval := warmUp.interval * time.Duration(warmUp.writes) / time.Duration(max(1, warmUp.appends))
 	loads = append(loads, &zoneLoad{name: "puts at the rate of those appends", bare: true, paced: paced{slices.Repeat(barePut, zoneClients), putInterval, warmUp.length}})
+	if len(on) > 0 {
+		more, err := b.valkeyLoads(ctx, startZonedValkey(h, c.zoneLatency), loads[1], loads[2])
+		if err != nil {
+			return err
+		}
+		loads = append(loads, more...)
+	}
 	for round := range b.rounds {
 		for _, l := range loads {
 			if err := b.measureInZones(ctx, z, l); err != nil {
@@ -142,7 +150,7 @@ func (b *bencher) runZones(ctx context.Context, h *testenv.Program, c config, on
 	fmt.Fprintf(out, "\n## Writes across three zones\n\nA node and an etcd member in each zone, %v apart each way. The primary is %s, and clients are in the primary's zone. "+
 		"Node flags: `%s`.\n\n", c.zoneLatency, where, strings.Join(append([]string{"--follow-etcd-leader"}, c.nodeFlags...), " "))
 	if len(on) > 0 {
-		fmt.Fprintf(out, "With these layers of an installation: `%v`.\n\n", on)
+		fmt.Fprintf(out, "With these layers of an installation: `%v`. Valkey has TLS, a password, `appendfsync always` and a replica in each other zone.\n\n", on)
 	}
 	writeZoneLoads(out, loads)
 	leader, err := z.etcd.FindLeader(ctx)
@@ -155,6 +163,9 @@ func (b *bencher) runZones(ctx context.Context, h *testenv.Program, c config, on
 func (b *bencher) measureInZones(ctx context.Context, z *zonedShard, l *zoneLoad) error {
 	var before, after int
 	s, err := b.referee.take(readTicks, func() (s sample, err error) {
+		if l.other != nil {
+			return l.other.timed(func() (sample, error) { return l.run(ctx) })
+		}
 		if before, err = committed(ctx, &z.server); err != nil {
 			return s, err
 		}
