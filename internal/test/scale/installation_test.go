@@ -153,6 +153,7 @@ func runClusters(t *testing.T, clusters int) (idle cost) {
 			in.create(fmt.Sprintf("c%03d", i))
 		}
 		time.Sleep(warmUp)
+		t.Logf("creating %d clusters has read %d kB for each", clusters, in.Etcd.TakeUsage().ReadBytes/clusters/1000)
 		in.checkAvailable()
 		idle = in.measure(clusters, func() { time.Sleep(time.Minute) })
 		in.checkAvailable()
