@@ -91,7 +91,8 @@ func (d *Defragmenter) move(ks *keyspace.Keyspace, p *arena.Progress) (ran bool)
 }
 
 func (d *Defragmenter) startCollection(ks *keyspace.Keyspace) {
-	d.heap.phase, d.heap.mover, d.heap.waste.peakData = heapCollecting, nil, ks.HeapUsed()
+	d.heap.phase, d.heap.mover = heapCollecting, nil
+	d.heap.waste.peakData, d.heap.waste.floating = ks.HeapUsed(), 0
 	d.collect <- struct{}{} // it has room, because only RunCollections ends this phase
 }
 

@@ -33,6 +33,9 @@ func TestHeapWaste(t *testing.T) {
 	expect("new vacant slots", heapReading{vacant: 50, cycles: 1}, 10, 30)
 	now = now.Add(retryAfter)
 	expect("much later", heapReading{vacant: 50, cycles: 1}, 10, 50)
+	expect("new data", heapReading{objects: 105, cycles: 1}, 100, 0)
+	expect("data deleted during a collection", heapReading{objects: 105, headroom: 20, cycles: 2}, 10, 70)
+	expect("the same after the next one", heapReading{objects: 15, vacant: 90, cycles: 3}, 10, 90)
 }
 
 func heapResident() int64 {

@@ -37,6 +37,8 @@ const retryAfter = 10 * time.Minute
 type heapWaste struct {
 	cycles   uint64
 	peakData int64 // since the last collection
+	// floating is the data that was deleted before the last collection ended. If that had begun already, it kept the data.
+	floating int64
 	// immovable are the vacant bytes that the last pass could not recover.
 	immovable int64
 	passedAt  time.Time
@@ -49,7 +51,7 @@ type heapWaste struct {
 // next collection is no waste, so steady writes cause no defragmentation.
 func (w *heapWaste) observe(r heapReading, data int64, now time.Time) int64 {
 	if r.cycles != w.cycles {
-		w.cycles, w.peakData = r.cycles, data
+		w.cycles, w.floating, w.peakData = r.cycles, w.peakData-data, data
 	}
 	if now.Sub(w.passedAt) >= retryAfter {
 		w.immovable = 0
@@ -59,7 +61,8 @@ func (w *heapWaste) observe(r heapReading, data int64, now time.Time) int64 {
 	}
 	w.idle, w.leastFree = min(w.idle, r.free), min(w.leastFree, r.free)
 	w.peakData, w.immovable = max(w.peakData, data), min(w.immovable, r.vacant)
-	deleted := w.peakData - data
+	w.floating = max(min(w.floating, r.objects-w.peakData), 0)
+	deleted := w.peakData - data + w.floating
 	return max(r.vacant-w.immovable+w.idle+deleted-r.headroom, 0)
 }
 
