@@ -11,13 +11,14 @@ import (
 )
 
 func TestDefragmentationFreesIndexedDocuments(t *testing.T) {
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1)) // each processor allocates from spans of its own
 	spanBytes := func() int64 {
 		runtime.GC()
 		var m runtime.MemStats
 		runtime.ReadMemStats(&m)
 		return int64(m.HeapInuse)
 	}
-	const docs = 4000
+	const docs = 8000 // enough to outweigh the partly filled spans that remain in each size class
 	text := strings.Repeat(strings.Repeat("x", 59)+" ", 36) // long enough for the index to remember its version
 	for definition, write := range map[string]func(key string) []string{
 		"SCHEMA id TAG text TEXT SORTABLE": func(key string) []string { return []string{"HSET", key, "id", key, "text", text} },
