@@ -18,7 +18,8 @@ func TestDefragmentationFreesIndexedDocuments(t *testing.T) {
 		runtime.ReadMemStats(&m)
 		return int64(m.HeapInuse)
 	}
-	const docs = 8000 // enough to outweigh the partly filled spans that remain in each size class
+	// The documents must outweigh the partly filled spans that remain in each size class.
+	const docs = 8000
 	text := strings.Repeat(strings.Repeat("x", 59)+" ", 36) // long enough for the index to remember its version
 	for definition, write := range map[string]func(key string) []string{
 		"SCHEMA id TAG text TEXT SORTABLE": func(key string) []string { return []string{"HSET", key, "id", key, "text", text} },
