@@ -6,10 +6,7 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"path/filepath"
 	"runtime/debug"
-	"strconv"
-	"syscall"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -20,6 +17,7 @@ import (
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/usage"
 	"github.com/redoubtdb/redoubt/control/reconcile"
 	"github.com/redoubtdb/redoubt/internal/base/bytesize"
+	"github.com/redoubtdb/redoubt/internal/base/priority"
 	"github.com/redoubtdb/redoubt/node"
 	"github.com/redoubtdb/redoubt/snapshot"
 )
@@ -56,7 +54,8 @@ key named by REDOUBT_LEADER (as key@revision) exists in etcd.
 		return makeAutomatic(cmd, s, snapshot.GCOptions{Keep: *keep, Retention: retention, MinLog: int64(minLog), Automated: true, Quick: true}, *fromStdin)
 	})
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		lowerPriority()
+		priority.Lower(priority.Lowest)
+		_ = os.WriteFile("/proc/self/comm", []byte("redoubt"), 0) // started as /proc/self/exe it is called "exe"
 		debug.SetGCPercent(automaticGCPercent)
 		if *fromStdin {
 			return work(cmd, args)
@@ -135,21 +134,4 @@ func makeAutomatic(cmd *cobra.Command, s *target.Session, gc snapshot.GCOptions,
 		return fmt.Errorf("the snapshot was created, but removed shards were not cleaned up: %w", err)
 	}
 	return nil
-}
-
-// lowerPriority makes this process the last to get a processor and the first to be ended when memory is
-// short. What the system does not let it do is left.
-func lowerPriority() {
-	const least, first = 19, "1000"
-	_ = os.WriteFile("/proc/self/oom_score_adj", []byte(first), 0)
-	_ = os.WriteFile("/proc/self/comm", []byte("redoubt"), 0) // started as /proc/self/exe it is called "exe"
-	for range 2 {                                             // a thread has its own priority, and gives it to those that it starts
-		threads, _ := filepath.Glob("/proc/self/task/*")
-		for _, t := range threads {
-			if id, err := strconv.Atoi(filepath.Base(t)); err == nil {
-				_ = syscall.Setpriority(syscall.PRIO_PROCESS, id, least)
-			}
-		}
-	}
-	_ = syscall.Setpriority(syscall.PRIO_PROCESS, 0, least)
 }
