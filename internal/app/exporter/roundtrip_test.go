@@ -182,3 +182,21 @@ func (s *source) writeWhileLagging(build testenv.RedisBuild, server peer) {
 		}
 	}
 }
+
+// A pending entry in each block makes Redis end the logged form of these trims early.
+func TestTrimOfAcknowledgedEntries(t *testing.T) {
+	testenv.Exhaustive(t)
+	s, server := startSource(t, 1), startTarget(t, testenv.Redis8)
+	ours := s.primary()
+	s.serve("--to", server.addr)
+	server.follow(s.addr(0))
+	for _, trim := range []string{"XTRIM x MAXLEN 0 ACKED", "XTRIM x MINID 250 ACKED", "XADD x MAXLEN 5 ACKED 301 f v"} {
+		ours.do("DEL x; EVAL", "for i = 1, 300 do redis.call('XADD', 'x', i, 'f', 'v') end", "0")
+		ours.do("XGROUP CREATE x g 0; XREADGROUP GROUP g c STREAMS x >; XNACK x g FAIL IDS 1 2-0; XACK x g 50 150 151 220 300; " + trim)
+		ours.do("SET done", trim)
+		server.await("GET done", trim)
+		contains(t, server.do("XLEN x"), ours.do("XLEN x"))
+		contains(t, server.do("DEBUG DIGEST"), ours.do("DEBUG DIGEST"))
+	}
+	s.says(0, "export --switch --to "+server.addr)
+}

@@ -22,12 +22,14 @@ func (t Target) WriteFile(w io.Writer, state *keyspace.Keyspace, walk func(func(
 		}
 	}
 	return t.format().Write(w, state.Libraries(), func(write func(int, keyspace.Ref) error) error {
-		return walk(func(db int, ref keyspace.Ref) error {
-			if err := cmp.Or(t.checkDatabase(db), t.checkValue(db, ref)); err != nil {
-				return err
+		var refusal error // without the key that walk adds
+		err := walk(func(db int, ref keyspace.Ref) error {
+			if refusal = cmp.Or(t.checkDatabase(db), t.checkValue(db, ref)); refusal != nil {
+				return refusal
 			}
 			return write(db, ref)
 		})
+		return cmp.Or(refusal, err)
 	})
 }
 

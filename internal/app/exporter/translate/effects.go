@@ -87,6 +87,12 @@ func (t Target) appendEffect(unit []wal.Effect, f wal.Effect) ([]wal.Effect, err
 		if command.EqualFold(args[5], "TIME") { // without IDs, Redis 7.0 would not create the consumer
 			f.Args = [][]byte{[]byte("XGROUP"), []byte("CREATECONSUMER"), args[1], args[2], args[3]}
 		}
+	case "xadd", "xtrim":
+		if trimsAcked(args) {
+			unit, f = append(unit, f), finishTrim(f)
+		}
+	case "zadd", "zremrangebyscore", "zrangestore", "zunionstore", "zinterstore":
+		f.Args = plainScores(cmd.Name, args)
 	case "hsetex":
 		if !t.hasHSetEx() {
 			return append(unit, splitHSetEx(f)...), t.checkDatabase(f.DB)
@@ -137,7 +143,7 @@ func (t Target) lacks(cmd *command.Command, args [][]byte) (what string, key []b
 	case "bitop":
 		has, option, key = is(1, "AND", "OR", "XOR", "NOT") || t.hasRedis(8, 2), " "+string(args[1]), args[2]
 	case "xadd", "xtrim":
-		has, option = !is(2, "MAXLEN") || !is(5, "ACKED") || t.hasRedis(8, 2), " ACKED"
+		has, option = !trimsAcked(args) || t.hasRedis(8, 2), " ACKED"
 	case "zunionstore", "zinterstore":
 		for i := 3 + number(args[2]); i < len(args); i++ {
 			if is(i, "COUNT") {
