@@ -70,7 +70,12 @@ func (c *client) serve(ctx context.Context, nc net.Conn) error {
 		default:
 			err = errors.New("unknown command or wrong number of arguments: redoubt export serves only replicas and redis-cli --rdb")
 		}
-		if err := c.answer(reply, err); err != nil {
+		if err == nil {
+			err = c.answer(reply)
+		} else {
+			err = c.refuse(ctx, err)
+		}
+		if err != nil {
 			return err
 		}
 	}
@@ -96,12 +101,20 @@ func (c *client) next() ([]string, error) {
 	}
 }
 
-// answer sends failure if there is one, and otherwise a status.
-func (c *client) answer(status string, failure error) error {
-	line := redcon.AppendString(nil, status)
+func (c *client) answer(status string) error {
+	_, err := c.nc.Write(redcon.AppendString(nil, status))
+	return err
+}
+
+// refuse sends an error reply, at the pace that the server allows.
+func (c *client) refuse(ctx context.Context, failure error) error {
+	if err := c.server.refusals.Wait(ctx); err != nil {
+		return err
+	}
+	var line []byte
 	if reply, ok := errors.AsType[respreply.Error](failure); ok {
 		line = redcon.AppendError(nil, string(reply))
-	} else if failure != nil {
+	} else {
 		const longest = 240 // a replica reads at most 256 bytes of a line
 		text := "ERR " + failure.Error()
 		line = redcon.AppendError(nil, text[:min(len(text), longest)])

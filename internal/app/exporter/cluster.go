@@ -20,7 +20,10 @@ import (
 // requestTimeout bounds a request to a shard, including a failover.
 const requestTimeout = 30 * time.Second
 
-var errTooOld = errors.New("its version does not support exports: upgrade the cluster first")
+var (
+	errTooOld = errors.New("its version does not support exports: upgrade the cluster first")
+	errNoStop = errors.New("nothing was canceled, because no switch has stopped writes. A --switch that is still waiting for its target continues: interrupt that command")
+)
 
 // Cluster is the source of an export.
 type Cluster struct {
@@ -98,12 +101,14 @@ func (c Cluster) Stop(ctx context.Context, shard clusterlog.Shard) (*keyspace.Ex
 	return keyspace.ParseExportStop(reply.String()), nil
 }
 
-// Resume ends a switch, so that all shards accept writes. Without force, it changes nothing if a target may have been promoted.
+// Resume ends a switch, so that all shards accept writes. Without force, it fails and changes nothing if a target may
+// have been promoted, or if no shard is stopped.
 func (c Cluster) Resume(ctx context.Context, shards []clusterlog.Shard, force bool) error {
 	args := []string{"RESUME"}
 	if force {
 		args = append(args, "FORCE")
 	}
+	stopped := false
 	for _, shard := range shards {
 		stop, err := c.Stop(ctx, shard)
 		if err != nil {
@@ -112,6 +117,10 @@ func (c Cluster) Resume(ctx context.Context, shards []clusterlog.Shard, force bo
 		if stop.Committed() && !force {
 			return fmt.Errorf("%s may have been promoted. %s", stop.Target, committedAdvice)
 		}
+		stopped = stopped || stop != nil
+	}
+	if !stopped && !force {
+		return errNoStop
 	}
 	for _, shard := range shards {
 		if _, err := c.export(ctx, shard, args...); err != nil {

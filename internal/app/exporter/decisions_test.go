@@ -59,6 +59,7 @@ func TestFitness(t *testing.T) {
 		"Redoubt node":         {"redoubt_version": "1"},
 		"replica-read-only":    {"slave_read_only": "0"},
 		"commands have failed": {"unexpected_error_replies": "1"},
+		"was restarted":        {"total_net_repl_input_bytes": "5", "slave_read_repl_offset": "6"},
 		"maxmemory":            {"maxmemory": "5", "used_memory": "6"},
 	} {
 		in := wire.Info{"role": "slave", "redis_version": "8.0.2", "master_replid": "h", "slave_read_only": "1"}

@@ -138,10 +138,22 @@ func (s *source) failOver() {
 	s.Restart(old)
 }
 
+func (s *source) awaitSealed() {
+	s.t.Helper()
+	testenv.Eventually(s.t, patience, "the log is sealed", func(ctx context.Context) error {
+		st, err := s.Shard.State(ctx)
+		if err == nil && st.HeadEntries > 0 {
+			err = fmt.Errorf("%d entries in the head", st.HeadEntries)
+		}
+		return err
+	})
+}
+
 func (s *source) addr(shard int) string { return fmt.Sprint("127.0.0.1:", s.port+shard) }
 
+// serve starts the exporter at normal priority, so that other tests cannot starve it.
 func (s *source) serve(flags ...string) {
-	s.exporter = testenv.Start(s.t, s.Command(append([]string{"export", "--listen", s.addr(0), "--temp-dir", s.t.TempDir()}, flags...)...))
+	s.exporter = testenv.Start(s.t, s.Command(append([]string{"export", "--nice", "0", "--listen", s.addr(0), "--temp-dir", s.t.TempDir()}, flags...)...))
 	s.awaitLog("send REPLICAOF")
 }
 

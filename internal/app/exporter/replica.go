@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"sort"
 	"time"
 
 	"github.com/redoubtdb/redoubt/internal/app/exporter/translate"
@@ -33,9 +34,22 @@ func Inspect(ctx context.Context, server importer.Server) (translate.Target, err
 	}
 	reply, err := conn.Do("CONFIG", "GET", "databases")
 	if t.Databases = int(reply.At(1).Int()); wire.Refused(err) {
-		err = nil
+		t.Databases, err = probeDatabases(conn)
 	}
 	return t, err
+}
+
+// probeDatabases counts a server's databases with SELECT. It returns 0 if the server refuses them all.
+func probeDatabases(conn *wire.Conn) (n int, failure error) {
+	const most = 1 << 20
+	n = sort.Search(most, func(db int) bool {
+		err := conn.Select(db)
+		if err != nil && !wire.Refused(err) {
+			failure = err
+		}
+		return err != nil
+	})
+	return n, failure
 }
 
 func targetOf(in wire.Info) (translate.Target, error) {
@@ -83,11 +97,19 @@ func checkFitness(in wire.Info, at mark) error {
 	case in["slave_read_only"] != "1":
 		return errors.New("it accepts writes from clients: set replica-read-only to yes")
 	case in.Int("unexpected_error_replies") > 0:
-		return errors.New("replicated commands have failed on it: see its log, send it CONFIG RESETSTAT, and start the export again")
+		return errors.New("replicated commands have failed on it: see its log, restart it or send it CONFIG RESETSTAT, and start the export again")
+	case statsWereReset(in):
+		return errors.New("it was restarted or its statistics were reset after the full sync, which hides failed commands: start the export again")
 	case limit > 0 && in.Int("used_memory")-in.Int("mem_not_counted_for_evict") > limit:
 		return errors.New("its data exceeds its maxmemory, so as a primary it would evict keys or refuse writes")
 	}
 	return nil
+}
+
+// statsWereReset reports whether a replica's counters cover less than its history, whose offsets start at 0.
+func statsWereReset(in wire.Info) bool {
+	const received = "total_net_repl_input_bytes"
+	return in[received] != "" && in.Int(received) < in.Int("slave_read_repl_offset")
 }
 
 // marks reads the marks that a replica of a shard publishes.
@@ -158,7 +180,7 @@ func lagOf(at mark, tail uint64, now time.Time) Lag {
 	return Lag{tail - at.Position.Seq, max(0, now.UnixMilli()-at.Time)}
 }
 
-// Lag asks a replica what it has applied.
+// Lag asks a replica what it has applied. It fails for one that a switch would refuse, whose position may overstate its data.
 func (c Cluster) Lag(ctx context.Context, shard clusterlog.Shard, server importer.Server) (Lag, error) {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
@@ -171,5 +193,17 @@ func (c Cluster) Lag(ctx context.Context, shard clusterlog.Shard, server importe
 		return Lag{}, err
 	}
 	state, err := shard.Log.State(ctx)
-	return lagOf(at, state.Tail, time.Now()), err
+	if err != nil {
+		return Lag{}, err
+	}
+	lag := lagOf(at, state.Tail, time.Now())
+	conn, err := server.Connect(ctx) // the other one is subscribed
+	if err != nil {
+		return Lag{}, err
+	}
+	in, err := conn.Info()
+	if err != nil {
+		return Lag{}, err
+	}
+	return lag, checkFitness(in, at)
 }

@@ -11,6 +11,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 	"golang.org/x/sync/semaphore"
+	"golang.org/x/time/rate"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/app/exporter/translate"
@@ -22,6 +23,8 @@ import (
 const (
 	maxConnections = 64 // of a port
 	maxLogins      = 2  // that nodes check at the same time
+	// quickRefusals are sent at once, and later ones once a second, because Redis 8 retries without a pause.
+	quickRefusals = 8
 )
 
 // Port is where one shard is served.
@@ -43,6 +46,7 @@ type Server struct {
 	Logger   *slog.Logger
 
 	builds, logins *semaphore.Weighted
+	refusals       *rate.Limiter
 }
 
 // fatal is an error that ends the export, and not only a connection.
@@ -55,6 +59,7 @@ func (f fatal) Unwrap() error { return f.error }
 // Errors: translate.ErrUnsupported, translate.ErrResharding, and those of a log that cannot be continued.
 func (s *Server) Run(ctx context.Context) error {
 	s.builds, s.logins = semaphore.NewWeighted(1), semaphore.NewWeighted(maxLogins)
+	s.refusals = rate.NewLimiter(1, quickRefusals)
 	g, ctx := errgroup.WithContext(ctx)
 	for _, p := range s.Ports {
 		context.AfterFunc(ctx, func() { _ = p.Listener.Close() })

@@ -136,13 +136,7 @@ func TestExportStopsAtARepair(t *testing.T) {
 	testenv.Exhaustive(t)
 	s, server := startSource(t, 1), startTarget(t, testenv.RedisDebian)
 	s.primary().do("SET k right")
-	testenv.Eventually(t, patience, "the log is sealed", func(ctx context.Context) error {
-		st, err := s.Shard.State(ctx)
-		if err == nil && st.HeadEntries > 0 {
-			err = fmt.Errorf("%d entries in the head", st.HeadEntries)
-		}
-		return err
-	})
+	s.awaitSealed()
 	must(t, snapshottest.PublishWrong(t.Context(), snapshot.Open(s.store(), s.Name, snapshot.Options{}), s.Shard, "k"))
 	s.serve()
 	server.follow(s.addr(0))

@@ -11,6 +11,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/app/exporter/translate"
 	"github.com/redoubtdb/redoubt/internal/app/importer"
 	"github.com/redoubtdb/redoubt/internal/app/importer/wire"
@@ -136,7 +137,7 @@ func giveUp(ctx context.Context, all []*pair) string {
 
 // prepare does the checks that need no stop.
 func (p *pair) prepare(ctx context.Context) error {
-	if err := p.checkLevel(ctx); err != nil {
+	if err := p.checkShard(ctx); err != nil {
 		return err
 	}
 	stop, err := p.Stop(ctx, p.shard)
@@ -170,8 +171,15 @@ func (p *pair) prepare(ctx context.Context) error {
 	return p.takeNotes(ctx, in)
 }
 
-// checkLevel finds a shard that would refuse the stop, before the writes of another are stopped.
-func (p *pair) checkLevel(ctx context.Context) error {
+// checkShard finds a shard that would refuse the stop, before the writes of another are stopped.
+func (p *pair) checkShard(ctx context.Context) error {
+	state, err := p.shard.Fence.State(ctx)
+	if err != nil {
+		return err
+	}
+	if state.Sealed.Mode.Phase != etcdfence.Writing {
+		return errors.New("the cluster is a standby in this region, or is changing roles: run the switch in the primary region")
+	}
 	at, err := p.shard.Fence.Level(ctx)
 	if err == nil && at < level.Exports {
 		err = fmt.Errorf("shard %d is at format level %d, and a switch needs level %d: %s", p.shard.Number, at, level.Exports, level.Advice())
@@ -182,6 +190,11 @@ func (p *pair) checkLevel(ctx context.Context) error {
 func (p *pair) takeNotes(ctx context.Context, in wire.Info) error {
 	if in["aof_enabled"] != "1" {
 		p.notes = append(p.notes, fmt.Sprintf("%v has no append-only file, so a crash loses its writes.", p.target))
+	}
+	if in["valkey_version"] == "" {
+		if err := p.noteValkeyLua(); err != nil {
+			return err
+		}
 	}
 	return p.onPrimary(ctx, p.shard, func(conn *wire.Conn) error {
 		replies, err := conn.Pipe([]string{"FT._LIST"}) // an error reply means that search is disabled
@@ -194,6 +207,18 @@ func (p *pair) takeNotes(ctx context.Context, in wire.Info) error {
 		}
 		return err
 	})
+}
+
+// noteValkeyLua names the libraries that Redis has loaded, but whose functions may fail there.
+func (p *pair) noteValkeyLua() error {
+	reply, err := p.conn.Do("FUNCTION", "LIST", "WITHCODE")
+	for _, library := range reply.List {
+		name, code := library.Field("library_name").String(), library.Field("library_code").String()
+		if strings.Contains(code, "server.call") || strings.Contains(code, "server.pcall") {
+			p.notes = append(p.notes, fmt.Sprintf("Function library %q uses the name `server`, which Redis does not define: use `redis`.", name))
+		}
+	}
+	return err
 }
 
 // closeIn waits until the target is close behind, so that the stop is short.

@@ -114,6 +114,74 @@ func TestInterruptedSwitches(t *testing.T) {
 	contains(t, server.do("DEL nothing; DEBUG DIGEST"), s.primary().do("DEBUG DIGEST"))
 }
 
+// The switch hangs before its commit, so only the cluster or another command can resume writes.
+func TestWritesResumeWithoutExporterAndSwitch(t *testing.T) {
+	testenv.Exhaustive(t)
+	s := startSource(t, 1)
+	ours := s.primary()
+	abandon := func(timeout time.Duration, resume func()) {
+		server := startTarget(t, testenv.RedisDebian)
+		s.serve()
+		server.follow(s.addr(0))
+		contains(t, s.switchWith(timeout, "COMMIT", func(net.Conn) {
+			ours.refuses("SET k v", "EXPORTING")
+			s.exporter.Kill()
+			resume()
+			ours.await("SET k v", "OK")
+		}, server), "not switched")
+		if s.exporter.Running() {
+			t.Fatal("the switch did not reach its commit")
+		}
+		contains(t, server.do("ROLE"), "slave")
+	}
+	abandon(10*time.Second, func() {})
+	abandon(time.Hour, func() { s.says(0, "export --cancel") })
+}
+
+// The last write changes no count and no sampled key, so only the target's position shows that it is missing.
+func TestSwitchWaitsForTheLastWrite(t *testing.T) {
+	testenv.Exhaustive(t)
+	s, server := startSource(t, 1), startTarget(t, testenv.RedisDebian)
+	ours := s.primary()
+	s.serve()
+	link := testenv.NewProxy(t, s.addr(0))
+	server.follow(link.Addr())
+	contains(t, s.switchWith(patience, "STOP", func(net.Conn) {
+		ours.do("SET k old")
+		server.await("GET k", "old")
+		link.Delay(testenv.Down, 2*time.Second)
+		ours.do("SET k last")
+	}, server), "<nil>")
+	contains(t, server.do("GET k"), "last")
+
+	t.Log("a late key is not taken for a difference")
+	s.says(0, "export --resume-writes")
+	link.Heal()
+	server.follow(link.Addr())
+	contains(t, s.switchWith(patience, "STOP", func(net.Conn) {
+		link.Delay(testenv.Down, 2*time.Second)
+		ours.do("SET late v")
+	}, server), "<nil>")
+}
+
+func TestSwitchThatStillWaitsIsInterruptedNotCanceled(t *testing.T) {
+	testenv.Exhaustive(t)
+	s, server := startSource(t, 1), startTarget(t, testenv.RedisDebian)
+	s.serve()
+	server.follow(s.addr(0))
+	s.exporter.Stop()
+	s.primary().do("INCR n")
+	waiting := testenv.Start(t, s.Command("export", "--switch", "--to", server.addr))
+	server.await("PUBSUB CHANNELS", markChannel)
+	s.says(1, "export --cancel", "nothing was canceled", "interrupt that command")
+	if waiting.Interrupt(patience) == 0 {
+		t.Error("the switch has exited with code 0")
+	}
+	contains(t, waiting.Log(), "Interrupt this command", "Nothing was changed")
+	contains(t, server.do("ROLE"), "slave")
+	s.primary().do("INCR n")
+}
+
 func TestShardedExport(t *testing.T) {
 	testenv.Exhaustive(t)
 	s := startSource(t, 0)

@@ -30,7 +30,7 @@ func (c *client) replicate(ctx context.Context, psync []string) error {
 		rand.Read(id[:])
 		var err error
 		if h, err = c.histories.begin(hex.EncodeToString(id[:]), c.disconnect); err != nil {
-			return errors.Join(err, c.answer("", err))
+			return errors.Join(err, c.refuse(ctx, err))
 		}
 		if err := c.fullSync(ctx, h, len(psync) > 0); err != nil || c.fileOnly {
 			c.histories.release(h, false)
@@ -89,7 +89,7 @@ func (c *client) fullSync(ctx context.Context, h *history, announce bool) (err e
 		sending, at.Position = true, b.Position
 		h.add(nil, at)
 		if announce {
-			if err := c.answer("FULLRESYNC "+h.id+" 0", nil); err != nil {
+			if err := c.answer("FULLRESYNC " + h.id + " 0"); err != nil {
 				return err
 			}
 		}
@@ -99,7 +99,7 @@ func (c *client) fullSync(ctx context.Context, h *history, announce bool) (err e
 		err = snapshots(c.Shard).BuildCurrent(ctx, c.server.TempDir, measure, send)
 	}
 	if stopKeepAlive(); !sending {
-		_ = c.answer("", err) // err says more
+		_ = c.refuse(ctx, err) // err says more
 	}
 	// A replica would ask again every second. redis-cli prints the error and exits.
 	if announce && (errors.Is(err, translate.ErrUnsupported) || errors.Is(err, translate.ErrResharding)) {

@@ -30,7 +30,7 @@ func TestExportFromAServer(t *testing.T) {
 	target := redis.NewClient(&redis.Options{Addr: addr})
 	defer target.Close()
 	export := "export --cluster shop --to redis://" + addr
-	testenv.Start(t, m.Command(append(strings.Fields(export), "--listen", listen, "--listen-cert", ca.CertFile, "--listen-key", ca.KeyFile, "--listen-client-ca", ca.CAFile)...))
+	testenv.Start(t, m.Command(append(strings.Fields(export), "--nice", "0", "--listen", listen, "--listen-cert", ca.CertFile, "--listen-key", ca.KeyFile, "--listen-client-ca", ca.CAFile)...))
 	host, port, _ := net.SplitHostPort(listen)
 	must(t, target.Do(t.Context(), "CONFIG", "SET", "masteruser", "export", "masterauth", password).Err())
 	must(t, target.Do(t.Context(), "REPLICAOF", host, port).Err())

@@ -37,6 +37,7 @@ var plan = []rule{
 	// Slow tests of the migration tool, the benchmark and the fault campaign's own parts.
 	{pkg: "bench", raceLater: true},
 	{pkg: "internal/app/importer", raceLater: true},
+	{pkg: "internal/app/exporter", tests: "TestStalledReplicaHoldsNothingBack", kind: servers}, // measures memory
 	{pkg: "internal/app/exporter", raceLater: true},
 	{pkg: "internal/test/faults/workload", tests: "TestModels.*", kind: compute},
 	{pkg: "internal/test/faults/workload", raceLater: true},

@@ -1,7 +1,9 @@
 package exportcmd
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"net"
 	"slices"
@@ -10,10 +12,12 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/auditlog"
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/exit"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/importcmd"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/output"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/target"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/usage"
+	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/app/exporter"
 	"github.com/redoubtdb/redoubt/internal/app/importer"
 	"github.com/redoubtdb/redoubt/internal/storage/clusterlog"
@@ -44,7 +48,9 @@ a resharding.
 While the export runs, a second command with --switch performs the cutover. It checks the
 target, stops the cluster's writes, waits for the last of them, compares the two sides and
 promotes the target. Until the promotion, --timeout or --cancel resumes writes. After it,
-only --resume-writes does. A switch needs a finalized upgrade to format level 15.`,
+only --resume-writes does. A switch needs a finalized upgrade to format level 15.
+
+` + exit.Help,
 		Example: `  redoubt export --cluster shop --to redis://127.0.0.1:7000
   redoubt export --cluster shop --to redis://127.0.0.1:7000 --status
   redoubt export --cluster shop --to redis://127.0.0.1:7000 --switch`,
@@ -59,7 +65,7 @@ only --resume-writes does. A switch needs a finalized upgrade to format level 15
 	f.StringArrayVar(&o.to, "to", nil, "target server, as redis[s]://[user:password@]host:port; repeat the flag for each shard, in order")
 	f.BoolVar(&o.turn, "switch", false, "stop the cluster's writes, wait for the target, compare, and promote it")
 	f.DurationVar(&o.timeout, "timeout", 30*time.Second, "with --switch: how long writes may be stopped before the promotion")
-	f.BoolVar(&o.cancel, "cancel", false, "cancel a switch and resume writes, unless the target may have been promoted")
+	f.BoolVar(&o.cancel, "cancel", false, "cancel a switch that has stopped writes, unless the target may have been promoted")
 	f.BoolVar(&o.resume, "resume-writes", false, "resume writes even after a promotion; the target's writes are not copied back")
 	f.BoolVar(&o.status, "status", false, "show whether writes are stopped, and with --to, the target's lag")
 	f.BoolVar(&o.asJSON, "json", false, "with --status: print JSON")
@@ -116,6 +122,9 @@ func (o *options) run(cmd *cobra.Command, s *target.Session, _ []string) (err er
 	}}
 	shards, err := c.Shards(ctx)
 	switch {
+	case errors.Is(err, etcdfence.ErrNotInitialized):
+		_, missing := s.State(ctx) // names the cluster
+		return cmp.Or(missing, err)
 	case err != nil:
 		return err
 	case len(shards) > 1 && s.Select(target.AllUnlessFlag).Only:
@@ -123,6 +132,11 @@ func (o *options) run(cmd *cobra.Command, s *target.Session, _ []string) (err er
 	case len(o.targets) > 0 && len(o.targets) != len(shards):
 		return usage.Errorf(cmd, "the cluster has %s: give one --to for each, in order", output.Plural(len(shards), "shard", "shards"))
 	case serves:
+		for _, shard := range shards { // a primary that is too old or unreachable could check no login
+			if _, err := c.Stop(ctx, shard); err != nil {
+				return err
+			}
+		}
 		return o.serving.run(ctx, cmd, s, nodes, shards, o.targets)
 	case o.status:
 		return o.printStatus(ctx, cmd.OutOrStdout(), c, shards)
@@ -136,6 +150,7 @@ func (o *options) run(cmd *cobra.Command, s *target.Session, _ []string) (err er
 }
 
 func runSwitch(ctx context.Context, cmd *cobra.Command, s exporter.Switch) error {
+	fmt.Fprintln(cmd.ErrOrStderr(), "Waiting until the target is close behind; writes stop only then. Interrupt this command to cancel.")
 	r, err := s.Run(ctx)
 	if err != nil {
 		return fmt.Errorf("%v", err) // not wrapped: after an interrupt too, the text says whether writes are stopped

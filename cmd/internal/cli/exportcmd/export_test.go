@@ -24,6 +24,7 @@ func TestUsage(t *testing.T) {
 		"--to a --to-version redis-8":  "omit --to-version",
 		"--to-version 8":               "not a version",
 		"--to-version redis-6.2":       "too old",
+		"--nice -1":                    "between 0 and 19",
 		"--listen 7000":                "not host:port",
 		"--listen-client-ca f":         "needs both",
 	} {

@@ -17,24 +17,30 @@ import (
 	"github.com/redoubtdb/redoubt/internal/app/exporter"
 	"github.com/redoubtdb/redoubt/internal/app/exporter/translate"
 	"github.com/redoubtdb/redoubt/internal/app/importer"
+	"github.com/redoubtdb/redoubt/internal/base/priority"
 	"github.com/redoubtdb/redoubt/internal/crypto/tlsfiles"
 	"github.com/redoubtdb/redoubt/internal/storage/clusterlog"
 	"github.com/redoubtdb/redoubt/node/observer"
 )
 
-const defaultPort = 5379
+const (
+	defaultPort = 5379
+	// defaultNice leaves the export about a tenth of a busy core, so that a replica still makes progress.
+	defaultNice = 10
+)
 
 // serveOptions holds the flags of the command that serves replicas.
 type serveOptions struct {
 	listen, version, tempDir string
 	tls                      tlsfiles.Server
+	nice                     int
 
 	host    string
 	port    int
 	assumed translate.Target // without --to
 }
 
-var serveFlags = []string{"listen", "listen-cert", "listen-key", "listen-client-ca", "to-version", "temp-dir"}
+var serveFlags = []string{"listen", "listen-cert", "listen-key", "listen-client-ca", "to-version", "temp-dir", "nice"}
 
 func (o *serveOptions) addFlags(f *pflag.FlagSet) {
 	f.StringVar(&o.listen, "listen", "", fmt.Sprintf("address for the first shard's replicas; other shards use the next ports (default: 127.0.0.1:%d, or :%[1]d with TLS)", defaultPort))
@@ -43,11 +49,15 @@ func (o *serveOptions) addFlags(f *pflag.FlagSet) {
 	f.StringVar(&o.tls.CACertFile, "listen-client-ca", "", "CA file, to require client certificates from replicas")
 	f.StringVar(&o.version, "to-version", translate.Oldest.String(), "without --to: the version to export for, such as valkey-9.1, or redis-8.8+json with a JSON module")
 	f.StringVar(&o.tempDir, "temp-dir", "", "directory for one shard's data during a full sync (default: the system's temporary directory)")
+	f.IntVar(&o.nice, "nice", defaultNice, "nice value, up to 19, so that local nodes get the CPU first; 0 leaves it unchanged")
 }
 
 func (o *serveOptions) check(cmd *cobra.Command) (err error) {
 	if o.tls != (tlsfiles.Server{}) && (o.tls.CertFile == "" || o.tls.KeyFile == "") {
 		return usage.Errorf(cmd, "TLS needs both --listen-cert and --listen-key")
+	}
+	if o.nice < 0 || o.nice > priority.Lowest {
+		return usage.Errorf(cmd, "--nice must be between 0 and %d", priority.Lowest)
 	}
 	if o.assumed, err = translate.Parse(o.version); err != nil {
 		return usage.Errorf(cmd, "--to-version: %w", err)
@@ -107,9 +117,10 @@ func (o *serveOptions) run(ctx context.Context, cmd *cobra.Command, s *target.Se
 		defer p.Listener.Close()
 		server.Ports = append(server.Ports, p)
 	}
+	priority.Lower(o.nice)
 	announce(cmd, server)
 	if err = server.Run(ctx); errors.Is(err, translate.ErrUnsupported) {
-		return fmt.Errorf("%w\nRemove that data or use another target (--to, --to-version), and start the export again", err)
+		return fmt.Errorf("%w\nUse a target that supports it (--to, --to-version), or stop using that feature. Then start the export again", err)
 	} else if err == nil && cmd.Context().Err() == nil {
 		return context.Cause(ctx) // the dev has stopped
 	}

@@ -20,7 +20,7 @@ type shardStatus struct {
 	Until   time.Time     `json:"until,omitzero"` // absent if the target may have been promoted
 	Target  string        `json:"target,omitempty"`
 	Lag     *exporter.Lag `json:"lag,omitempty"`
-	Problem string        `json:"problem,omitempty"` // why the lag is unknown
+	Problem string        `json:"problem,omitempty"` // why the target is not ready for a switch
 }
 
 func (o *options) printStatus(ctx context.Context, w io.Writer, c exporter.Cluster, shards []clusterlog.Shard) error {
@@ -63,7 +63,7 @@ func (st shardStatus) row() []string {
 	if st.Lag != nil {
 		lag = fmt.Sprintf("%s, %d ms", output.Plural(st.Lag.Entries, "entry", "entries"), st.Lag.Millis)
 	} else if st.Problem != "" {
-		lag = "unknown: " + st.Problem
+		lag = "not ready: " + st.Problem
 	}
 	return []string{strconv.Itoa(st.Shard), writes, cmp.Or(st.Target, "-"), lag}
 }
