@@ -1,6 +1,7 @@
 package translate
 
 import (
+	"bytes"
 	"cmp"
 	"fmt"
 	"slices"
@@ -93,6 +94,11 @@ func (t Target) appendEffect(unit []wal.Effect, f wal.Effect) ([]wal.Effect, err
 		}
 	case "zadd", "zremrangebyscore", "zrangestore", "zunionstore", "zinterstore":
 		f.Args = plainScores(cmd.Name, args)
+	case "bitfield": // Redis reads a type up to a NUL, and Valkey refuses it
+		f.Args = slices.Clone(args)
+		for i := 2; i < len(args); i++ {
+			f.Args[i], _, _ = bytes.Cut(args[i], []byte{0})
+		}
 	case "hsetex":
 		if !t.hasHSetEx() {
 			return append(unit, splitHSetEx(f)...), t.checkDatabase(f.DB)

@@ -24,6 +24,7 @@ func TestEntry(t *testing.T) {
 		{"valkey-9.1", "ZRANGESTORE d z (0x1 .5 byscore", "SELECT 1 ZRANGESTORE d z (1 0.5 byscore", ""},
 		{"valkey-9.1", "ZRANGESTORE d z (0x1 + BYLEX", "SELECT 1 ZRANGESTORE d z (0x1 + BYLEX", ""},
 		{"valkey-9.1", "ZINTERSTORE d 1 0x1 WEIGHTS 0x2", "SELECT 1 ZINTERSTORE d 1 0x1 WEIGHTS 2", ""},
+		{"valkey-9.1", "BITFIELD k\x00x SET i8\x00x 0 1", "SELECT 1 BITFIELD k\x00x SET i8 0 1", ""},
 		{"redis-7.4", "HSETEX h PXAT 9 FIELDS 2 a 1 b 2", "MULTI SELECT 1 HSET h a 1 b 2 HPEXPIREAT h 9 FIELDS 2 a b EXEC", ""},
 		{"redis-8.8", "HPERSIST h FIELDS 1 a", "MULTI SELECT 1 HPEXPIREAT h 60000000000000 FIELDS 1 a HPERSIST h FIELDS 1 a EXEC", ""},
 		{"redis-8.0+json", "JSON.SET j $ 1", "SELECT 1 JSON.SET j $ 1", ""},
