@@ -23,6 +23,8 @@ type collectionKind struct {
 	command, element string
 }
 
+var manySortedSets = collectionKind{"sorted sets", 15_000, 200, 20, "ZADD", "%[2]d %[1]s"}
+
 func collectionKinds() []collectionKind {
 	const member, field, scored = "%[1]s", "%[1]s %[2]d", "%[2]d %[1]s"
 	job := `name %[1]s opts {"attempts":3} timestamp 1760000%06[2]d delay 0 priority 0 data ` + strings.Repeat("d", 1200)
@@ -32,7 +34,7 @@ func collectionKinds() []collectionKind {
 		{"one sorted set", 1, 3_000_000, 20, "ZADD", scored},
 		{"one list", 1, 3_000_000, 20, "RPUSH", member},
 		{"one stream", 1, 1_000_000, 1, "XADD", "* " + field},
-		{"sorted sets", 15_000, 200, 20, "ZADD", scored},
+		manySortedSets,
 		{"sets", 15_000, 200, 20, "SADD", member},
 		{"compact hashes", 15_000, 200, 20, "HSET", field},
 		{"compact sorted sets", 30_000, 100, 20, "ZADD", scored},
@@ -83,6 +85,9 @@ func (b *bencher) runCollections(ctx context.Context, h *testenv.Program, c conf
 		if err != nil {
 			return fmt.Errorf("%s: %w", k.name, err)
 		}
+	}
+	if c.collections.MatchString(readsRow) {
+		return b.withServers(h, func() error { return b.runCollectionReads(ctx, h, c, out) })
 	}
 	return nil
 }
