@@ -104,6 +104,5 @@ func (h host) Rebuild() (*keyspace.Keyspace, error) {
 	if err != nil {
 		return nil, err
 	}
-	*l.Keyspace.Config() = *limits
 	return l.Keyspace, nil
 }

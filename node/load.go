@@ -101,6 +101,9 @@ func (n *Node) loadOnce(ctx context.Context) error {
 	}
 	n.engine.HeardLevel(l.Level)
 	n.engine.Lock()
+	current := *n.engine.Keyspace().Config() // settings may have changed during the load
+	current.HashSeed = limits.HashSeed
+	*l.Keyspace.Config() = current
 	n.engine.Adopt(l.Keyspace, l.Position)
 	n.engine.LoadedUpTo(l.EntryTime)
 	n.engine.Replay.Loaded(l.Position.Seq, l.ReplayTime)

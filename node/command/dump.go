@@ -90,7 +90,7 @@ func restoreLevel(args [][]byte) int {
 
 func prepareRestore(args [][]byte, cfg keyspace.Config) Prepared {
 	ks := keyspace.New(keyspace.Config{Databases: 1})
-	*ks.Config() = cfg // New would take a limit of zero for the default
+	*ks.Config() = cfg // New would create all of its databases
 	return restore(ks, args)
 }
 

@@ -1,6 +1,7 @@
 package keyspace
 
 import (
+	"cmp"
 	"errors"
 	"runtime"
 	"sync/atomic"
@@ -113,6 +114,23 @@ type Config struct {
 	// Object that is or was in a database is valid only until the next Reclaim (but see Ref.Keep), and only
 	// Lookup and the ForWrite methods return one that may be changed. It is fixed once the Keyspace has data.
 	InlineCollections bool
+
+	defaulted bool // a limit of zero was set on purpose
+}
+
+func (c *Config) setDefaultLimits() {
+	c.HashMaxListpackEntries = cmp.Or(c.HashMaxListpackEntries, DefaultHashMaxListpackEntries)
+	c.HashMaxListpackValue = cmp.Or(c.HashMaxListpackValue, DefaultHashMaxListpackValue)
+	c.SetMaxIntsetEntries = cmp.Or(c.SetMaxIntsetEntries, DefaultSetMaxIntsetEntries)
+	c.SetMaxListpackEntries = cmp.Or(c.SetMaxListpackEntries, DefaultSetMaxListpackEntries)
+	c.SetMaxListpackValue = cmp.Or(c.SetMaxListpackValue, DefaultSetMaxListpackValue)
+	c.ListMaxListpackSize = cmp.Or(c.ListMaxListpackSize, DefaultListMaxListpackSize)
+	c.ZSetMaxListpackEntries = cmp.Or(c.ZSetMaxListpackEntries, DefaultZSetMaxListpackEntries)
+	c.ZSetMaxListpackValue = cmp.Or(c.ZSetMaxListpackValue, DefaultZSetMaxListpackValue)
+	c.HLLSparseMaxBytes = cmp.Or(c.HLLSparseMaxBytes, DefaultHLLSparseMaxBytes)
+	c.StreamNodeMaxBytes = cmp.Or(c.StreamNodeMaxBytes, DefaultStreamNodeMaxBytes)
+	c.StreamNodeMaxEntries = cmp.Or(c.StreamNodeMaxEntries, DefaultStreamNodeMaxEntries)
+	c.defaulted = true
 }
 
 // maxGrown bounds the databases of a Keyspace that grows: a damaged number must not take
@@ -156,42 +174,13 @@ type Keyspace struct {
 }
 
 // New returns an empty Keyspace. Zero fields of cfg take their defaults, but for those of LFU.
+// A copy of another Keyspace's Config keeps its limits, including those of zero.
 func New(cfg Config) *Keyspace {
 	if cfg.Databases <= 0 {
 		cfg.Databases = DefaultDatabases
 	}
-	if cfg.HashMaxListpackEntries == 0 {
-		cfg.HashMaxListpackEntries = DefaultHashMaxListpackEntries
-	}
-	if cfg.HashMaxListpackValue == 0 {
-		cfg.HashMaxListpackValue = DefaultHashMaxListpackValue
-	}
-	if cfg.SetMaxIntsetEntries == 0 {
-		cfg.SetMaxIntsetEntries = DefaultSetMaxIntsetEntries
-	}
-	if cfg.SetMaxListpackEntries == 0 {
-		cfg.SetMaxListpackEntries = DefaultSetMaxListpackEntries
-	}
-	if cfg.SetMaxListpackValue == 0 {
-		cfg.SetMaxListpackValue = DefaultSetMaxListpackValue
-	}
-	if cfg.ListMaxListpackSize == 0 {
-		cfg.ListMaxListpackSize = DefaultListMaxListpackSize
-	}
-	if cfg.ZSetMaxListpackEntries == 0 {
-		cfg.ZSetMaxListpackEntries = DefaultZSetMaxListpackEntries
-	}
-	if cfg.ZSetMaxListpackValue == 0 {
-		cfg.ZSetMaxListpackValue = DefaultZSetMaxListpackValue
-	}
-	if cfg.HLLSparseMaxBytes == 0 {
-		cfg.HLLSparseMaxBytes = DefaultHLLSparseMaxBytes
-	}
-	if cfg.StreamNodeMaxBytes == 0 {
-		cfg.StreamNodeMaxBytes = DefaultStreamNodeMaxBytes
-	}
-	if cfg.StreamNodeMaxEntries == 0 {
-		cfg.StreamNodeMaxEntries = DefaultStreamNodeMaxEntries
+	if !cfg.defaulted {
+		cfg.setDefaultLimits()
 	}
 	ks := &Keyspace{cfg: cfg, bySlot: cfg.Slots, pool: &arena.Pool{}}
 	// The cleanup can start during a call on the pool, unless the caller keeps ks alive until that call returns.

@@ -64,15 +64,8 @@ func throughRDB(ks *keyspace.Keyspace) (*keyspace.Keyspace, error) {
 	if _, err := rdb.Save(&file, ks, rdb.SaveOptions{Usage: true}); err != nil {
 		return nil, err
 	}
-	next := emptyLike(ks)
+	next := keyspace.New(*ks.Config())
 	next.SetTime(time.Now().UnixMilli())
 	_, err := rdb.Load(io.Reader(&file), next, rdb.LoadOptions{Size: int64(file.Len())})
 	return next, err
-}
-
-// emptyLike is an empty keyspace with the settings of ks, those at zero included.
-func emptyLike(ks *keyspace.Keyspace) *keyspace.Keyspace {
-	next := keyspace.New(*ks.Config())
-	*next.Config() = *ks.Config()
-	return next
 }
