@@ -23,7 +23,7 @@ type simulated struct {
 }
 
 func simulate(t *testing.T, test func(*testing.T, simulated)) {
-	t.Parallel()
+	bubble.Parallel(t)
 	bubble.Test(t, func(t *testing.T) { test(t, simulated{t, world.New(t, 1)}) })
 }
 

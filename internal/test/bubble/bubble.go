@@ -22,6 +22,14 @@ func Test(t *testing.T, f func(*testing.T)) {
 	synctest.Test(t, f)
 }
 
+// Parallel replaces t.Parallel before Test, in a package that also has parallel tests in real time. With the race
+// detector it does nothing. Those tests would share one processor with a bubble that never idles, and miss their deadlines.
+func Parallel(t *testing.T) {
+	if !raceEnabled {
+		t.Parallel()
+	}
+}
+
 var bubbles struct {
 	sync.Mutex
 	count      int
