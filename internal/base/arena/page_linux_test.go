@@ -21,7 +21,8 @@ func TestPagesOf64KiB(t *testing.T) {
 	for i := range runCount {
 		for range capacity(i, classes[size/align]) {
 			p := a.Alloc(size)
-			if fill(p, size); i%8 != 3 {
+			*(*uint64)(p), *(*uint64)(unsafe.Add(p, size-8)) = 1, 1
+			if i%8 != 3 {
 				a.Free(p)
 			}
 		}
