@@ -25,7 +25,7 @@ var errClientGone = errors.New("the client did not wait for a node")
 
 // hangUp closes a client's connection, whose link is closed. awaitReader waits for the goroutine that reads the client.
 // A request that reached a closed socket would reset it and discard the last replies, so the client gets time to leave.
-func hangUp(c *Client, v *conversation, awaitReader func()) {
+func (r *Relay) hangUp(c *Client, v *conversation, awaitReader func()) {
 	defer c.Conn.Close()
 	_ = c.Conn.SetReadDeadline(longPast) // it fails only if reads do
 	awaitReader()
@@ -33,7 +33,7 @@ func hangUp(c *Client, v *conversation, awaitReader func()) {
 	if !ok || half.CloseWrite() != nil || v.drained.Load() { // a drained client is idle, and may not notice for long
 		return
 	}
-	if c.Conn.SetReadDeadline(time.Now().Add(lingerTime)) == nil {
+	if c.Conn.SetReadDeadline(time.Now().Add(lingerTime+r.cfg.slack)) == nil {
 		_, _ = io.Copy(io.Discard, c.Conn)
 	}
 }

@@ -55,7 +55,7 @@ func forward(t *testing.T, overTLS, loops bool) *forwarded {
 	defer ln.Close()
 	f, asked := &forwarded{served: make(chan *Client, 1)}, 0
 	f.relay = start(t, func(c *Config) {
-		c.NoLoops = !loops
+		c.NoLoops, c.slack = !loops, time.Minute
 		c.Find = func(context.Context) (Target, error) {
 			asked++
 			return Target{Here: asked > 1, Addr: ln.Addr().String(), Key: id.Key(), Over: goesOn}, nil

@@ -100,6 +100,8 @@ type Config struct {
 	// NoLoops leaves all copying to the two goroutines of each client.
 	NoLoops bool
 	Logger  *slog.Logger
+
+	slack time.Duration // added to dialFor and lingerTime by tests in real time, which may stall for longer
 }
 
 // Relay accepts clients until Close. It owns a goroutine for that, those of its event loops and shared links, and two for each
@@ -379,7 +381,7 @@ func (r *Relay) pass(c *Client, v *conversation, up uplink, to *upstream) (moved
 	state, err := hear(client, v, frames, l)
 	if err != nil {
 		up.Close()
-		hangUp(c, v, func() { <-said })
+		r.hangUp(c, v, func() { <-said })
 		return false, err
 	}
 	to.moving.Store(true)

@@ -74,7 +74,7 @@ func (r *Relay) carry(c *Client, v *conversation, first dialed) error {
 	if why != resume.Ended && r.ctx.Err() == nil {
 		r.cfg.Resumptions.closed.WithLabelValues(string(why)).Inc()
 	}
-	hangUp(c, v, func() {
+	r.hangUp(c, v, func() {
 		if s.reading != nil {
 			<-s.reading
 		}

@@ -92,7 +92,8 @@ func script(t *testing.T, overTLS, loops bool) *scripted {
 			}
 			return Target{Addr: ln.Addr().String(), Key: id.Key(), Over: goesOn}, nil
 		}
-		c.NoLoops, c.FindToResume, c.Resumptions = !loops, c.Find, NewResumptions(s.metrics)
+		c.NoLoops, c.slack = !loops, time.Minute
+		c.FindToResume, c.Resumptions = c.Find, NewResumptions(s.metrics)
 		c.Handshake = func(nc net.Conn) (net.Conn, error) {
 			conn := tlsconn.New(nc, config, tlsconn.NewSlots())
 			return conn, conn.Agree(time.Minute, nil)

@@ -84,7 +84,7 @@ func (r *Relay) dial(ctx context.Context, to *upstream, lane int, p channel.Pass
 	if first {
 		offer := p
 		offer.Shared = true
-		own, mode, err := to.negotiate(ctx, connect, offer, func() bool { return false })
+		own, mode, err := r.negotiate(ctx, to, connect, offer, func() bool { return false })
 		if mode == channel.Shared {
 			link = r.share(own, lane)
 		}
@@ -103,7 +103,7 @@ func (r *Relay) dial(ctx context.Context, to *upstream, lane int, p channel.Pass
 		connect = func(context.Context) (uplink, error) { return link.Open() }
 	}
 	// A busy primary has no substitute, and asking again would add to its load.
-	d, _, err := to.negotiate(ctx, connect, p, func() bool { return to.Epoch > 0 && alive() })
+	d, _, err := r.negotiate(ctx, to, connect, p, func() bool { return to.Epoch > 0 && alive() })
 	if errors.Is(err, channel.ErrRevoked) { // a new handshake may use a new certificate
 		to.lanes[lane].retire(link)
 	}
@@ -135,10 +135,10 @@ func (r *Relay) pollerFor(nc net.Conn, lane int) *poller.Poller {
 }
 
 // negotiate connects and asks the node to serve a client. It waits beyond dialFor while patient holds.
-func (u *upstream) negotiate(ctx context.Context, connect func(context.Context) (uplink, error), p channel.Passed, patient func() bool) (_ dialed, mode channel.Mode, _ error) {
+func (r *Relay) negotiate(ctx context.Context, u *upstream, connect func(context.Context) (uplink, error), p channel.Passed, patient func() bool) (_ dialed, mode channel.Mode, _ error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	defer cancelUnless(ctx, cancel, patient).Stop()
+	defer cancelUnless(ctx, cancel, dialFor+r.cfg.slack, patient).Stop()
 	defer context.AfterFunc(u.ctx, cancel)()
 	up, err := connect(ctx)
 	if err != nil {

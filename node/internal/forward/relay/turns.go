@@ -58,13 +58,13 @@ func (r *Relay) reachNext(ctx context.Context, c *Client) (dialed, error) {
 	return r.reachInTurn(ctx, time.Now(), r.cfg.Find, c, nil)
 }
 
-// cancelUnless cancels ctx after the first period of dialFor at whose end advancing is false.
-func cancelUnless(ctx context.Context, cancel context.CancelFunc, advancing func() bool) *time.Timer {
-	return time.AfterFunc(dialFor, func() {
+// cancelUnless cancels ctx after the first period at whose end advancing is false.
+func cancelUnless(ctx context.Context, cancel context.CancelFunc, period time.Duration, advancing func() bool) *time.Timer {
+	return time.AfterFunc(period, func() {
 		for ctx.Err() == nil && advancing() {
 			select {
 			case <-ctx.Done():
-			case <-time.After(dialFor):
+			case <-time.After(period):
 			}
 		}
 		cancel()
