@@ -60,13 +60,15 @@ func TestSidecarIsLimitedBeforeItsLogin(t *testing.T) {
 	r := sidecarOf(s)
 	r.want(r.ask("*11"), "closed: ended")
 
-	before := s.memory.total.Load()
+	admin.nc.Close()
+	r.nc.Close()
+	s.awaitTrue("the earlier clients' memory to be released", func() bool { return s.Memory() == 0 })
 	nc, err := channel.DialAsSidecar(t.Context(), s.addr, nil)
 	noError(t, err)
 	defer nc.Close()
 	_, err = nc.Write(make([]byte, channel.MaxSidecarState))
 	noError(t, err)
-	s.awaitTrue("an unfinished hello to count as client memory", func() bool { return s.memory.total.Load() > before+channel.MaxSidecarState/2 })
+	s.awaitTrue("an unfinished hello to count as client memory", func() bool { return s.Memory() > channel.MaxSidecarState/2 })
 
 	r = sidecarOf(s)
 	s.MoveOn()
