@@ -14,7 +14,7 @@ import (
 // without bound, and a handler that may be slow. When it is full the watch is
 // given up: its reader catches up with paged reads, which wait for it.
 type queue struct {
-	c        chan clientv3.WatchResponse
+	c        chan *clientv3.WatchResponse // pointers, because an idle watch allocates a new queue at each audit
 	bytes    atomic.Int64
 	maxBytes int64
 	err      error // set before c is closed
@@ -22,7 +22,7 @@ type queue struct {
 }
 
 func newQueue(n int, maxBytes int64) *queue {
-	return &queue{c: make(chan clientv3.WatchResponse, n), maxBytes: maxBytes, done: make(chan struct{})}
+	return &queue{c: make(chan *clientv3.WatchResponse, n), maxBytes: maxBytes, done: make(chan struct{})}
 }
 
 // fill moves responses from ch until ch ends, fails or the queue is full.
@@ -43,12 +43,12 @@ func (q *queue) fill(ctx context.Context, ch clientv3.WatchChan) {
 				q.err = fmt.Errorf("%w: %w", errWatch, err)
 				return
 			}
-			if q.bytes.Add(responseBytes(resp)) > q.maxBytes && len(q.c) > 0 {
+			if q.bytes.Add(responseBytes(&resp)) > q.maxBytes && len(q.c) > 0 {
 				q.err = fmt.Errorf("%w: %d bytes of events wait", ErrResync, q.bytes.Load())
 				return
 			}
 			select {
-			case q.c <- resp:
+			case q.c <- &resp:
 			default:
 				q.err = fmt.Errorf("%w: %d watch responses wait", ErrResync, len(q.c))
 				return
@@ -60,12 +60,12 @@ func (q *queue) fill(ctx context.Context, ch clientv3.WatchChan) {
 	}
 }
 
-func (q *queue) took(resp clientv3.WatchResponse) { q.bytes.Add(-responseBytes(resp)) }
+func (q *queue) took(resp *clientv3.WatchResponse) { q.bytes.Add(-responseBytes(resp)) }
 
 // why is what ended the queue; only after c was closed.
 func (q *queue) why() error { return q.err }
 
-func responseBytes(resp clientv3.WatchResponse) int64 {
+func responseBytes(resp *clientv3.WatchResponse) int64 {
 	var n int64
 	for _, ev := range resp.Events {
 		n += int64(len(ev.Kv.Key) + len(ev.Kv.Value))
