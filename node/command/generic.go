@@ -102,7 +102,7 @@ func (c *Ctx) endEffect(args [][]byte, record bool) {
 	if record {
 		c.Effect(args...)
 	}
-	const keep = 64 // requests with more arguments are rare, and their memory is large
+	const keep = 256 // requests with more arguments are rare, and their memory is large
 	if cap(args) <= keep {
 		clear(args)
 		c.argv = args[:0]

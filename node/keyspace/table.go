@@ -188,8 +188,8 @@ func (t *table) split(seed *HashSeed) {
 	old := *low
 	*low = bucket{}
 	for b := &old; b != nil; b = b.next() {
-		if b != &old {
-			t.freeOverflow(b)
+		if next := b.next(); next != nil { // passing b would move old to the heap
+			t.freeOverflow(next)
 		}
 		for i := range b.used() {
 			dst := low
@@ -212,8 +212,8 @@ func (t *table) join() {
 	*last = bucket{}
 	into := t.at(t.n - (t.mask+1)/2)
 	for b := &old; b != nil; b = b.next() {
-		if b != &old {
-			t.freeOverflow(b)
+		if next := b.next(); next != nil { // passing b would move old to the heap
+			t.freeOverflow(next)
 		}
 		for i := range b.used() {
 			t.push(into, b.tag(i), b.slots[i])

@@ -249,3 +249,11 @@ func TestRandomAfterDeletes(t *testing.T) {
 		}
 	}
 }
+
+func TestSplitsAndJoinsLeaveNoGarbage(t *testing.T) {
+	var tb table
+	tb.expect(100)
+	if n := testing.AllocsPerRun(100, func() { tb.join(); tb.split(nil) }); n > 0 {
+		t.Errorf("%v allocations", n)
+	}
+}
