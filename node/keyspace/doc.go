@@ -85,6 +85,7 @@
 // garbage collector nothing, and a flush drops the whole arena. Fields and members of large collections have
 // the same layout without usage, but are on Go's heap: deleting a collection must take constant time, and an
 // arena would have to free each element. An element without a value or an expiry ends with its key.
+// A member of a sorted set has only its score after the key.
 //
 // Longer strings, strings whose keys are too long for the arena's classes, and all other values are boxes: Go
 // structs that begin with the same flags byte and usage, followed by key, expiry and type. A table slot

@@ -242,7 +242,7 @@ func TestEmptyValuesStayInside(t *testing.T) {
 
 func TestBytesPerElement(t *testing.T) {
 	ks := New(Config{})
-	for o, c := range map[Object]struct{ elements, most int }{ks.NewSet(): {50_000, 34}, ks.NewZSet(): {200, 77}} {
+	for o, c := range map[Object]struct{ elements, most int }{ks.NewSet(): {50_000, 34}, ks.NewZSet(): {200, 69}} {
 		for i := range c.elements {
 			addElement(o, fmt.Appendf(nil, "%014d", i))
 		}

@@ -45,8 +45,10 @@ const (
 	flagCollection = flagTwin
 	// flagLong marks a Hash that has had a field or value beyond Config.HashMaxListpackValue.
 	flagLong = flagRaw
-	// flagBare marks an inline record that ends with its key, such as a member of a set. Its value is empty.
+	// flagBare marks an inline record without a value length, such as a member of a set. Its value is empty.
 	flagBare = flagReading
+	// flagScore marks a bare member of a sorted set, which has its score in the place of an expiry.
+	flagScore = flagExpire
 )
 
 // usageSize is the number of bytes that the usage of a key takes in an inline record.
@@ -291,9 +293,13 @@ func newInline(flags uint8, key []byte, n int, at int64) *header {
 	return h
 }
 
-// newBare makes an inline record in Go's heap with an empty value and no expiry.
-func newBare(key []byte) *header {
-	b := append(make([]byte, 0, allocSize(1+uvarintLen(len(key))+len(key))), flagBare)
+// newBare makes an inline record in Go's heap with an empty value. flags is 0 or flagScore.
+func newBare(flags uint8, key []byte) *header {
+	size := 1 + uvarintLen(len(key)) + len(key)
+	if flags == flagScore {
+		size += scoreSize
+	}
+	b := append(make([]byte, 0, allocSize(size)), flagBare|flags)
 	return inlineAt(append(binary.AppendUvarint(b, uint64(len(key))), key...))
 }
 

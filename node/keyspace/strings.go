@@ -140,7 +140,7 @@ func newExpiringField(home *account, field, val []byte, at int64) *header {
 		return boxString(home, 0, field, val, at)
 	}
 	if len(val) == 0 && at == NoExpire {
-		return newBare(field)
+		return newBare(0, field)
 	}
 	h := newInline(0, field, len(val), at)
 	copy(h.str(), val)

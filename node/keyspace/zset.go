@@ -281,18 +281,29 @@ const scoreSize = 8
 // noScore is where a new member's score goes.
 var noScore [scoreSize]byte
 
-func newMember(home *account, member []byte, score float64) *zrecord {
-	r := newField(home, member, noScore[:])
+func newMember(home *account, member []byte, score float64) (r *zrecord) {
+	if len(member) < large.From {
+		r = newBare(flagScore, member)
+	} else {
+		r = newField(home, member, noScore[:])
+	}
 	setScore(r, score)
 	return r
 }
 
+func scoreBytes(r *zrecord) []byte {
+	if r.boxed() {
+		return r.str()
+	}
+	return r.slice(r.keyEnd(), scoreSize)
+}
+
 func scoreOf(r *zrecord) float64 {
-	return math.Float64frombits(binary.LittleEndian.Uint64(r.str()))
+	return math.Float64frombits(binary.LittleEndian.Uint64(scoreBytes(r)))
 }
 
 func setScore(r *zrecord, score float64) {
-	binary.LittleEndian.PutUint64(r.str(), math.Float64bits(score))
+	binary.LittleEndian.PutUint64(scoreBytes(r), math.Float64bits(score))
 }
 
 func (l *largeZSet) set(u *Undo, member []byte, score float64) (added bool) {

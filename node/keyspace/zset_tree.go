@@ -3,7 +3,7 @@ package keyspace
 import "unsafe"
 
 // zrecord is one member of the large form of a sorted set: a record whose
-// key is the member and whose value are the 8 bytes of the score.
+// key is the member. scoreBytes locates its score.
 type zrecord = header
 
 // zTree has the records of a large sorted set in order: a B+ tree whose nodes know
