@@ -36,6 +36,7 @@ func Config(dir string, log *slog.Logger) *embed.Config {
 	c.ElectionMs = 500
 	c.TickMs = 50
 	c.EnableGRPCGateway = false
+	c.GRPCAdditionalServerOptions = serverOptions()
 	c.ZapLoggerBuilder = embed.NewZapLoggerBuilder(zap.New(etcdLog{log: log, dir: filepath.Dir(dir)}))
 	return c
 }
