@@ -14,7 +14,7 @@ import (
 const (
 	// A loop is busy if it had busyEvents per loadWindow in the last window, and has not yielded since that began.
 	loadWindow = 50 * time.Millisecond
-	busyEvents = 500
+	busyEvents = 25
 	// keepMillis bounds a sleep that keeps the processor. A timeout before the kernel's next tick would
 	// reprogram the hardware timer for each sleep.
 	keepMillis = 10
