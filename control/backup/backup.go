@@ -21,7 +21,7 @@
 // # Sharded clusters
 //
 // A snapshot resource is a cut with one file per shard, from which no node can start. So Maintain takes
-// snapshots of single shards as well, which are not resources.
+// snapshots of single shards as well, which are not resources. Only the leader cleans up after them.
 //
 // # Snapshots of deleted clusters
 //
@@ -96,6 +96,7 @@ type Worker struct {
 	skipped    func(notes []string)          // nil: nothing is left out
 	resources  map[string]reconcile.Snapshot // see For
 	skipFlag   string                        // of the import, if skipped is set
+	mayCleanUp func(context.Context) bool    // see Guarded; nil: always
 }
 
 var _ reconcile.Snapshotter = (*Worker)(nil)
@@ -150,7 +151,7 @@ func (w *Worker) Create(ctx context.Context, cluster, name string, progress func
 			return st, fmt.Errorf("create snapshot %s: %w", name, err)
 		}
 		progress("in progress")
-		m, err = w.create(ctx, w.anywhere(w.needsOfCluster(ctx, repo, cluster)), cluster, name, "--resource", resourceID(resource))
+		m, err = w.create(ctx, w.anywhere(spread.Task{Needs: w.needsOfCluster(ctx, repo, cluster)}), cluster, name, "--resource", resourceID(resource))
 	}
 	if err != nil {
 		return st, err

@@ -3,9 +3,7 @@ package backup
 import (
 	"context"
 	"errors"
-	"fmt"
 	"slices"
-	"strconv"
 	"time"
 
 	"github.com/redoubtdb/redoubt/control/reconcile"
@@ -37,16 +35,9 @@ func (w *Worker) Maintain(ctx context.Context, cluster string, due func(reconcil
 	if err != nil {
 		return err
 	}
-	began := time.Now()
-	errs := []error{w.collectRemoved(ctx, cluster, t)}
-	for _, n := range dueShards(t.Members(), distances, began, due) {
-		if time.Since(began) > maintainFor || ctx.Err() != nil {
-			break
-		}
-		progress(fmt.Sprintf("creating a snapshot of shard %d", n))
-		errs = append(errs, w.snapshotShard(ctx, cluster, n))
-	}
-	return errors.Join(errs...)
+	removed := w.collectRemoved(ctx, cluster, t)
+	shards := dueShards(t.Members(), distances, time.Now(), due)
+	return errors.Join(removed, w.snapshotShards(ctx, cluster, shards, distances, progress))
 }
 
 // dueShards returns the shards that need a snapshot, those that have waited longest first.
@@ -60,21 +51,6 @@ func dueShards(shards []int, distances map[int]snapshot.Distance, now time.Time,
 	shards = slices.DeleteFunc(shards, func(n int) bool { return !due(logOf(n, distances[n]), now.Sub(since(n))) })
 	slices.SortStableFunc(shards, func(a, b int) int { return since(a).Compare(since(b)) })
 	return shards
-}
-
-// snapshotShard takes a system snapshot of one shard and cleans up after it, as a node without a control plane does.
-func (w *Worker) snapshotShard(ctx context.Context, cluster string, shard int) error {
-	keep, err := w.retention(ctx, cluster)
-	if err != nil {
-		return err
-	}
-	args := w.withKeys("snapshot", "automatic", "--shard", strconv.Itoa(shard), "--min-log", "0")
-	return w.deletingLog(ctx, cluster, func() error {
-		if _, err := w.child(ctx, cluster, append(args, keepArgs(keep)...)...); err != nil {
-			return fmt.Errorf("shard %d: %w", shard, err)
-		}
-		return nil
-	})
 }
 
 // collectRemoved deletes the objects of removed shards that the retention no longer needs.
@@ -112,7 +88,7 @@ func (w *Worker) replaceBase(ctx context.Context, repo *snapshot.Repo, m *snapsh
 	distances, err := repo.Distances(ctx, t.Members())
 	for n, d := range distances {
 		if err == nil && d.Newest != nil && d.Newest.Name == m.Name {
-			err = w.snapshotShard(ctx, m.Cluster, n)
+			err = w.automatic(ctx, m.Cluster, n)
 		}
 	}
 	return err

@@ -23,14 +23,18 @@ func newPool(id string, cfg Config, free func() spread.Room) *spread.Pool {
 		ID: id, Version: fmt.Sprint(node.Version(), "/", level.Newest), Etcd: cfg.Etcd, Logger: New(cfg).log, Free: free,
 		Execute: func(ctx context.Context, f reconcile.Fence, t spread.Task) ([]byte, error) {
 			// A helper knows neither of a halt nor of a pending restore, so it must not clean up.
-			if len(t.Args) < 2 || t.Args[0] != "snapshot" || t.Args[1] != "create" {
-				return nil, fmt.Errorf("%q does not create a snapshot", t.Args)
+			if !onlyCreates(t.Args) {
+				return nil, fmt.Errorf("%q does more than create a snapshot", t.Args)
 			}
 			fenced := cfg
 			fenced.Fence = f
 			return New(fenced).encrypted(reconcile.Encryption{Keys: t.Keys}).child(ctx, t.Cluster, t.Args...)
 		},
 	})
+}
+
+func onlyCreates(args []string) bool {
+	return len(args) > 2 && args[0] == "snapshot" && (args[1] == "create" || args[1] == "automatic" && args[2] == noCleanUp)
 }
 
 func freeRoom() spread.Room {
@@ -52,13 +56,14 @@ func needsOf(d snapshot.Distance) spread.Room {
 // runner runs this program for a cluster, and returns what it prints.
 type runner func(ctx context.Context, cluster string, args ...string) ([]byte, error)
 
-// anywhere runs a snapshot on a machine that has room for it.
-func (w *Worker) anywhere(needs spread.Room) runner {
+// anywhere runs a snapshot on a machine that has room for it. The runner completes the task.
+func (w *Worker) anywhere(t spread.Task) runner {
 	if w.cfg.Pool == nil {
 		return w.child
 	}
 	return func(ctx context.Context, cluster string, args ...string) ([]byte, error) {
-		return w.cfg.Pool.Run(ctx, w.cfg.Fence, spread.Task{Cluster: cluster, Args: args, Keys: w.encryption.Keys, Needs: needs})
+		t.Cluster, t.Args, t.Keys = cluster, args, w.encryption.Keys
+		return w.cfg.Pool.Run(ctx, w.cfg.Fence, t)
 	}
 }
 

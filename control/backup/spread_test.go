@@ -2,6 +2,7 @@ package backup_test
 
 import (
 	"context"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -26,8 +27,9 @@ func TestAnotherControlPlaneTakesTheSnapshots(t *testing.T) {
 		backup.NewPoolWith("helper", b.config, func() spread.Room { return spread.Room{Memory: 1 << 40, Disk: 1 << 40} }).Help(t.Context())
 	})
 	c := b.config
-	c.Program = "false" // so an attempt fails if a slow helper leaves it to the leader
-	c.Pool = backup.NewPoolWith("leader", c, func() spread.Room { return spread.Room{} })
+	unable := c
+	unable.Program = "false" // so an attempt fails if a slow helper leaves it to the leader
+	c.Pool = backup.NewPoolWith("leader", unable, func() spread.Room { return spread.Room{} })
 	leader := backup.New(c).Encrypted(reconcile.Encryption{Keys: []string{key}}).(*backup.Worker)
 
 	testenv.Eventually(t, time.Minute, "a snapshot of all shards", func(context.Context) error {
@@ -37,4 +39,21 @@ func TestAnotherControlPlaneTakesTheSnapshots(t *testing.T) {
 		}
 		return err
 	})
+
+	const unfinished = "snapshots/automatic-0001-killed/"
+	b.objects("shop", unfinished+"0001.rdb")
+	for _, cleanUp := range []bool{false, true} {
+		guarded := leader.Guarded(func(context.Context) bool { return cleanUp })
+		testenv.Eventually(t, time.Minute, "a snapshot of each shard", func(context.Context) error {
+			return guarded.Maintain(t.Context(), "shop", func(reconcile.Log, time.Duration) bool { return true }, noProgress)
+		})
+		b.wantObjects("snapshots/automatic-0000-2", true)
+		b.wantObjects("snapshots/automatic-0001-2", true)
+		b.wantObjects(unfinished, !cleanUp)
+	}
+	for _, args := range [][]string{{"snapshot", "automatic", "--shard", "0"}, {"snapshot", "rm", "all"}} {
+		if _, err := c.Pool.Run(t.Context(), c.Fence, spread.Task{Cluster: "shop", Args: args}); err == nil || !strings.Contains(err.Error(), "does more than") {
+			t.Errorf("%q: %v", args, err)
+		}
+	}
 }

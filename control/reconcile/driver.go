@@ -42,7 +42,7 @@ type Config struct {
 	Workers int
 	// Jobs is how much long work is done at the same time; default 2.
 	Jobs int
-	// SpreadsSnapshots says that Snapshotter.Create limits the snapshots on each machine, so they do not count against Jobs.
+	// SpreadsSnapshots says that the Snapshotter limits the snapshots on each machine, so they do not count against Jobs.
 	SpreadsSnapshots bool
 	// Resync is how often everything is looked at without a reason; default 30 s.
 	Resync time.Duration

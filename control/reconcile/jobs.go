@@ -20,7 +20,7 @@ const maxJobRetry = 5 * time.Minute
 func (d *Driver) run(cluster string, a StartJob, do func(ctx context.Context, progress func(string)) (any, error)) {
 	d.jobs.Start(jobs.Job{
 		Cluster: cluster, Name: a.Key, Queued: true, MaxBackoff: maxJobRetry,
-		Spread: d.cfg.SpreadsSnapshots && a.Kind == MakeSnapshot,
+		Spread: d.cfg.SpreadsSnapshots && (a.Kind == MakeSnapshot || a.Kind == maintainShards),
 		Run: func(ctx context.Context, report func(any)) (any, error) {
 			result, err := do(ctx, func(text string) { report(text) })
 			d.ended(ctx, cluster, a, err)

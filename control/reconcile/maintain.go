@@ -18,6 +18,12 @@ type ShardedSnapshotter interface {
 	Maintain(ctx context.Context, cluster string, due func(l Log, age time.Duration) bool, progress func(string)) error
 }
 
+// GuardedSnapshotter is a ShardedSnapshotter whose snapshots may wait long for a machine.
+type GuardedSnapshotter interface {
+	// Guarded returns one whose Maintain calls mayCleanUp after each snapshot, and deletes nothing for that shard unless it agrees.
+	Guarded(mayCleanUp func(context.Context) bool) ShardedSnapshotter
+}
+
 // errOneShard is the error of a Snapshotter that is no ShardedSnapshotter.
 var errOneShard = fmt.Errorf("%w: this control plane can only create clusters with one shard", ErrPermanent)
 
@@ -33,10 +39,19 @@ func (d *Driver) maintain(c *Cluster, retention time.Duration, slow slowReplays)
 	due := func(l Log, age time.Duration) bool {
 		return policy.tooLong(l, slow) || retention > 0 && l.Bytes > 0 && age >= day
 	}
+	unneeded := func(ctx context.Context) bool {
+		err := d.unneeded(ctx, name)
+		if err != nil {
+			d.log.Info("postponing the shards' snapshots and clean-up", "cluster", name, "why", err)
+		}
+		return err == nil
+	}
+	if g, ok := s.(GuardedSnapshotter); ok {
+		s = g.Guarded(unneeded)
+	}
 	d.jobs.Forget(name, a.Key)
 	d.run(name, a, func(ctx context.Context, progress func(string)) (any, error) {
-		if err := d.unneeded(ctx, name); err != nil {
-			d.log.Info("postponing the shards' snapshots and clean-up", "cluster", name, "why", err)
+		if !unneeded(ctx) {
 			return nil, nil
 		}
 		err := s.Maintain(ctx, name, due, progress)

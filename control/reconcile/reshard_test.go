@@ -135,7 +135,7 @@ func TestSnapshotsDoNotDelayANewCluster(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		d := New(Config{SpreadsSnapshots: true})
 		d.jobs = jobs.NewRunner(t.Context(), 1)
-		for _, kind := range []JobKind{MakeSnapshot, InitializeShard} {
+		for _, kind := range []JobKind{MakeSnapshot, maintainShards, InitializeShard} {
 			d.run(string(kind), StartJob{Key: "job", Kind: kind}, func(ctx context.Context, progress func(string)) (any, error) {
 				progress("started")
 				<-ctx.Done()

@@ -26,7 +26,7 @@ const (
 var ErrLost = errors.New("lost contact with the control plane that ran the task")
 
 // Run runs a task on one machine, and returns its output. f is the election key. After a helper's failure, of which
-// only the text is known, the cluster's next task runs on this machine.
+// only the text is known, the task's retry runs on this machine.
 func (p *Pool) Run(ctx context.Context, f reconcile.Fence, t Task) ([]byte, error) {
 	o := &offer{p: p, fence: f, id: rand.Text(), task: t}
 	defer o.remove(ctx)
@@ -41,7 +41,7 @@ func (p *Pool) Run(ctx context.Context, f reconcile.Fence, t Task) ([]byte, erro
 	defer p.countElsewhere(-1)
 	out, err := o.await(ctx)
 	if err != nil {
-		p.keepHere.Store(t.Cluster, true)
+		p.keepHere.Store(t.subject(), true)
 	}
 	return out, err
 }
@@ -72,7 +72,7 @@ func (o *offer) place(ctx context.Context) (here bool, err error) {
 	case <-ctx.Done():
 		return false, context.Cause(ctx)
 	}
-	_, keep := p.keepHere.LoadAndDelete(o.task.Cluster)
+	_, keep := p.keepHere.LoadAndDelete(o.task.subject())
 	for since, last := time.Now(), 0; err == nil; err = backoff.Sleep(ctx, checkEvery) {
 		reserved := p.reserve(needs, func(l load) bool {
 			if l.elsewhere < last && !l.fits(needs) { // a helper has become free

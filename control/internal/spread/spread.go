@@ -45,10 +45,14 @@ type Room struct {
 // Task is a command of this program.
 type Task struct {
 	Cluster string   `json:"cluster"`
+	Part    string   `json:"-"` // tells apart a cluster's concurrent tasks
 	Args    []string `json:"args"`
 	Keys    []string `json:"keys,omitempty"` // the names of the cluster's master keys
 	Needs   Room     `json:"needs"`
 }
+
+// subject is equal for a task and its retry.
+func (t Task) subject() string { return t.Cluster + "/" + t.Part }
 
 // record is the value of a task's key.
 type record struct {
@@ -83,7 +87,7 @@ type Pool struct {
 	cfg      Config
 	instance string
 	turn     chan struct{} // capacity 1; held by the task that looks for a machine
-	keepHere sync.Map      // the clusters whose last task has failed on a helper
+	keepHere sync.Map      // the subjects whose last task has failed on a helper
 
 	mu        sync.Mutex
 	running   int       // on this machine

@@ -131,6 +131,21 @@ func TestHelpersFailureIsRetriedOnTheLeader(t *testing.T) {
 	})
 }
 
+func TestOnlyTheFailedPartIsKeptOnTheLeader(t *testing.T) {
+	withLeader(t, Room{}, func(t *testing.T, m *machines) {
+		run := func(part, want string) {
+			if on, err := m.leader.Run(t.Context(), m.fence, Task{Cluster: "shop", Part: part, Needs: one}); string(on) != want {
+				t.Errorf("part %s ran on %q, want %q: %v", part, on, want, err)
+			}
+		}
+		m.add("broken", "1", ample)
+		run("0", "")
+		m.add("helper", "1", ample)
+		run("1", "helper")
+		run("0", "leader")
+	})
+}
+
 func TestHelperIsFencedAndStops(t *testing.T) {
 	for name, fault := range map[string]func(*machines, *world.Process){
 		"it is cut off": func(_ *machines, helper *world.Process) { helper.Kill() },

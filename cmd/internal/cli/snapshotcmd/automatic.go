@@ -30,6 +30,9 @@ const (
 	automaticGCPercent = 25
 )
 
+// automaticMode selects the source and the steps. Control planes run the two steps on different machines.
+type automaticMode struct{ fromStdin, noCreate, noCleanUp bool }
+
 // newSnapshotAutomatic is what a node runs as a process of its own when a snapshot is due.
 func newSnapshotAutomatic() *cobra.Command {
 	cmd := &cobra.Command{
@@ -48,16 +51,19 @@ key named by REDOUBT_LEADER (as key@revision) exists in etcd.
 	cmd.Flags().Var(&minLog, "min-log", "minimum size of obsolete log before any is removed")
 	retention := snapshot.Retention{For: snapshot.DefaultRetention}
 	flags.AddRetention(cmd.Flags(), &retention)
-	fromStdin := cmd.Flags().Bool("from-stdin", false, "read the node's data from standard input and minimize memory use")
+	var mode automaticMode
+	cmd.Flags().BoolVar(&mode.fromStdin, "from-stdin", false, "read the node's data from standard input and minimize memory use")
+	cmd.Flags().BoolVar(&mode.noCreate, "no-create", false, "only clean up")
+	cmd.Flags().BoolVar(&mode.noCleanUp, "no-clean-up", false, "only create the snapshot")
 	t := target.AddFlags(cmd)
 	work := target.Run(t, func(cmd *cobra.Command, s *target.Session, _ []string) error {
-		return makeAutomatic(cmd, s, snapshot.GCOptions{Keep: *keep, Retention: retention, MinLog: int64(minLog), Automated: true, Quick: true}, *fromStdin)
+		return makeAutomatic(cmd, s, snapshot.GCOptions{Keep: *keep, Retention: retention, MinLog: int64(minLog), Automated: true, Quick: true}, mode)
 	})
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		priority.Lower(priority.Lowest)
 		_ = os.WriteFile("/proc/self/comm", []byte("redoubt"), 0) // started as /proc/self/exe it is called "exe"
 		debug.SetGCPercent(automaticGCPercent)
-		if *fromStdin {
+		if mode.fromStdin {
 			return work(cmd, args)
 		}
 		defer untilClosed(cmd)()
@@ -77,7 +83,7 @@ func untilClosed(cmd *cobra.Command) context.CancelFunc {
 	return cancel
 }
 
-func makeAutomatic(cmd *cobra.Command, s *target.Session, gc snapshot.GCOptions, fromStdin bool) error {
+func makeAutomatic(cmd *cobra.Command, s *target.Session, gc snapshot.GCOptions, mode automaticMode) error {
 	ctx := cmd.Context()
 	place, err := reconcile.ParseFence(os.Getenv(reconcile.FenceEnv))
 	if err != nil {
@@ -93,9 +99,24 @@ func makeAutomatic(cmd *cobra.Command, s *target.Session, gc snapshot.GCOptions,
 	o := s.RepoOptions(may)
 	o.Parallel, o.Prefetch = automaticParallel, automaticPrefetch
 	repo := snapshot.Open(s.Store, s.Conn.Cluster, o)
-	if _, err := repo.RemoveUnfinished(ctx, s.Shard); err != nil {
-		return err
+	if !mode.noCleanUp {
+		if _, err := repo.RemoveUnfinished(ctx, s.Shard); err != nil {
+			return err
+		}
 	}
+	if !mode.noCreate {
+		if err := createAutomatic(cmd, s, repo, mode.fromStdin); err != nil {
+			return err
+		}
+	}
+	if mode.noCleanUp {
+		return nil
+	}
+	return cleanUpAutomatic(ctx, s, repo, gc)
+}
+
+func createAutomatic(cmd *cobra.Command, s *target.Session, repo *snapshot.Repo, fromStdin bool) error {
+	ctx := cmd.Context()
 	shard, err := s.SnapshotSource(ctx)
 	if err != nil {
 		return err
@@ -109,6 +130,10 @@ func makeAutomatic(cmd *cobra.Command, s *target.Session, gc snapshot.GCOptions,
 	if err != nil {
 		return saveHint(ctx, s, err)
 	}
+	return nil
+}
+
+func cleanUpAutomatic(ctx context.Context, s *target.Session, repo *snapshot.Repo, gc snapshot.GCOptions) error {
 	gc.Heads = map[int]snapshot.Head{s.Shard: s.Fence()}
 	run := func(plan *snapshot.Plan, err error) error {
 		if err == nil {
