@@ -37,6 +37,7 @@ package backup
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -223,6 +224,8 @@ func (w *Worker) child(ctx context.Context, cluster string, args ...string) ([]b
 	return w.childWith(ctx, cluster, nil, args)
 }
 
+func (c Config) tempDir() string { return cmp.Or(c.TempDir, os.TempDir()) }
+
 // firstExtraFile is the descriptor under which a child has the first file that it is given.
 const firstExtraFile = 3
 
@@ -234,7 +237,7 @@ func (w *Worker) childWith(ctx context.Context, cluster string, files []*os.File
 		program, args = nice, append([]string{"-n", "10", program}, args...)
 	}
 	cmd := child.Command(ctx, program, args, append(environment(), w.cfg.Env...), w.cfg.Fence.String())
-	cmd.Env = append(cmd.Env, childexit.Env)
+	cmd.Env = append(cmd.Env, childexit.Env, "TMPDIR="+w.cfg.tempDir())
 	var out bytes.Buffer
 	cmd.Stdout, cmd.ExtraFiles = &out, files
 	held, err := cmd.StdinPipe() // `snapshot automatic` exits when it is closed

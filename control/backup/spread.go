@@ -3,7 +3,6 @@ package backup
 import (
 	"context"
 	"fmt"
-	"os"
 
 	"github.com/redoubtdb/redoubt/control/internal/spread"
 	"github.com/redoubtdb/redoubt/control/reconcile"
@@ -16,7 +15,9 @@ import (
 )
 
 // NewPool returns the Config.Pool of the control plane with an ID. cfg needs no Fence.
-func NewPool(id string, cfg Config) *spread.Pool { return newPool(id, cfg, freeRoom) }
+func NewPool(id string, cfg Config) *spread.Pool {
+	return newPool(id, cfg, func() spread.Room { return freeRoom(cfg.tempDir()) })
+}
 
 func newPool(id string, cfg Config, free func() spread.Room) *spread.Pool {
 	return spread.New(spread.Config{
@@ -37,9 +38,9 @@ func onlyCreates(args []string) bool {
 	return len(args) > 2 && args[0] == "snapshot" && (args[1] == "create" || args[1] == "automatic" && args[2] == noCleanUp)
 }
 
-func freeRoom() spread.Room {
-	free := spread.Room{Memory: memlimit.Free(), Disk: diskspace.Free(os.TempDir())}
-	if diskspace.InMemory(os.TempDir()) {
+func freeRoom(tempDir string) spread.Room {
+	free := spread.Room{Memory: memlimit.Free(), Disk: diskspace.Free(tempDir)}
+	if diskspace.InMemory(tempDir) {
 		free.Memory /= 2
 		free.Disk = min(free.Disk, free.Memory)
 	}
