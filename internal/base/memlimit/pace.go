@@ -14,6 +14,8 @@ const (
 	ampleHeadroom = 24 << 20
 	// dataShare is the fraction of a node's memory that the manual gives to maxmemory.
 	dataShare = 0.7
+	// programMemory is what the manual adds for the program, the runtime and the log's buffers.
+	programMemory = 100 << 20
 	// runtimeMinimum is the heap size to which the runtime applies GOGC if less is live.
 	runtimeMinimum = 4 << 20
 	// Time constants of the average allocation rate. It rises quickly, so that a burst soon gets its headroom.
@@ -71,12 +73,16 @@ func (w *workload) percent(size int64) int {
 	return int(100 * w.headroom(size) / max(w.last.live, runtimeMinimum))
 }
 
-// nodeSize is the memory that a node should stay within. A maxmemory of 0 is no limit.
+// nodeSize is the memory that a node's data and garbage should stay within. A maxmemory of 0 is no limit.
 func nodeSize(available, goMemLimit, maxmemory int64) int64 {
-	if goMemLimit < noSoftLimit || maxmemory == 0 {
+	if maxmemory == 0 {
 		return available
 	}
-	return int64(min(float64(available), float64(maxmemory)/dataShare))
+	size := int64(min(float64(available), float64(maxmemory)/dataShare))
+	if goMemLimit < noSoftLimit {
+		return max(size, available-programMemory)
+	}
+	return size
 }
 
 // worthSetting ignores small changes of GOGC, because each change briefly stops all goroutines.

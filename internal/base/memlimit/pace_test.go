@@ -48,7 +48,8 @@ func TestNodeSize(t *testing.T) {
 		{1000, none, 140, 200},
 		{150, none, 140, 150},
 		{1000, none, math.MaxInt64, 1000},
-		{900, 900, 140, 900},
+		{900 * mib, 900 * mib, 140 * mib, 800 * mib},
+		{270 * mib, 270 * mib, 140 * mib, 200 * mib},
 	} {
 		if got := nodeSize(c.available, c.goMemLimit, c.maxmemory); got != c.want {
 			t.Errorf("%+v: got %d", c, got)
