@@ -1,5 +1,5 @@
 // Package scale measures how the cost of a shard or a cluster depends on their number, with real nodes and a real
 // control plane under virtual time. It has only tests. These give the results on the sizing page:
 //
-//	go test -v -run 'TestCostOfA(Shard|Cluster)$' ./internal/test/scale -shards 50 -clusters 200
+//	go test -v -timeout 1h -run 'TestCostOfA(Shard|Cluster)$' ./internal/test/scale -shards 100 -clusters 200
 package scale
