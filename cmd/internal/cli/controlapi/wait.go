@@ -2,6 +2,7 @@ package controlapi
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"time"
@@ -42,8 +43,16 @@ func (w *Waiter) Follow(cmd *cobra.Command, c *apiclient.Client, operation strin
 	ctx, cancel := context.WithTimeoutCause(cmd.Context(), w.Timeout, fmt.Errorf("timed out after %v", w.Timeout))
 	defer cancel()
 	p := output.NewProgress(cmd.ErrOrStderr(), "waiting")
-	defer p.Done()
-	return c.Wait(ctx, operation, func(o wire.Operation) { p.Set("%s", OperationText(o)) })
+	seen := false
+	err := c.Wait(ctx, operation, func(o wire.Operation) {
+		seen = true
+		p.Set("%s", OperationText(o))
+	})
+	p.Done()
+	if _, failed := errors.AsType[*apiclient.OperationError](err); err != nil && seen && !failed {
+		fmt.Fprintf(cmd.ErrOrStderr(), "The operation was not canceled: `redoubt operation wait %s`\n", operation)
+	}
+	return err
 }
 
 // OperationText describes the progress of an operation in one line.
