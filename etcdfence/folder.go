@@ -8,6 +8,8 @@ import (
 
 	"go.etcd.io/etcd/api/v3/mvccpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/redoubtdb/redoubt/internal/etcd/etcdlist"
 )
 
 // watchFolder calls fn with the values of all keys of a cluster that begin with prefix, by
@@ -58,7 +60,7 @@ type folderView struct {
 	fn       func(map[string]string)
 	perShard bool
 
-	known  fingerprint // of values, if they are of several shards
+	known  etcdlist.Listing // of values, if they are of several shards
 	values map[string]string
 	told   map[string]string
 
@@ -67,24 +69,24 @@ type folderView struct {
 }
 
 func (v *folderView) Sync(ctx context.Context) (int64, error) {
-	l, changed, err := v.c.listIfChanged(ctx, v.prefix, v.known)
+	l, changed, err := v.known.Refresh(ctx, v.c.readIf, v.prefix)
 	if err != nil {
 		return 0, fmt.Errorf("list %s: %w", v.prefix, err)
 	}
-	v.rev, v.wentBack = l.rev, l.rev < v.rev
+	v.rev, v.wentBack = l.Revision, l.Revision < v.rev
 	if !changed {
-		return l.rev, nil
+		return l.Revision, nil
 	}
-	v.values, v.known = folderOf(v.prefix, l.kvs), fingerprint{}
-	if v.perShard && len(l.kvs) > 1 {
-		v.known = l.fingerprint()
+	v.values, v.known = folderOf(v.prefix, l.KVs), etcdlist.Listing{}
+	if v.perShard && len(l.KVs) > 1 {
+		v.known = l
 	}
 	v.tell()
-	return l.rev, nil
+	return l.Revision, nil
 }
 
 func (v *folderView) Apply(_ context.Context, events []*clientv3.Event, last bool) error {
-	v.known = fingerprint{}
+	v.known = etcdlist.Listing{} // a watch can have skipped other events if etcd was restored
 	for _, ev := range events {
 		v.rev, v.wentBack = ev.Kv.ModRevision, false
 		if ev.Type == clientv3.EventTypePut {

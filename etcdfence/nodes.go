@@ -12,6 +12,7 @@ import (
 	"go.etcd.io/etcd/api/v3/mvccpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/redoubtdb/redoubt/internal/etcd/etcdlist"
 	"github.com/redoubtdb/redoubt/internal/etcd/etcdset"
 	"github.com/redoubtdb/redoubt/wal"
 )
@@ -111,7 +112,7 @@ type nodesView struct {
 	canWait func(was, is NodeInfo) bool // nil: no change can
 
 	nodes  map[string]NodeInfo // by key
-	known  fingerprint         // of nodes, if they are of several shards
+	known  etcdlist.Listing    // of nodes, if they are of several shards
 	told   []NodeInfo
 	toldAt time.Time
 	urgent bool // a change that cannot wait has not been told
@@ -122,24 +123,24 @@ func (v *nodesView) keep(ctx context.Context) error {
 }
 
 func (v *nodesView) Sync(ctx context.Context) (int64, error) {
-	l, changed, err := v.c.listIfChanged(ctx, v.folder, v.known)
+	l, changed, err := v.known.Refresh(ctx, v.c.readIf, v.folder)
 	if err != nil {
 		return 0, fmt.Errorf("list nodes: %w", err)
 	}
 	if !changed {
-		return l.rev, nil
+		return l.Revision, nil
 	}
-	v.nodes, v.known = make(map[string]NodeInfo), fingerprint{}
-	for _, kv := range l.kvs {
+	v.nodes, v.known = make(map[string]NodeInfo), etcdlist.Listing{}
+	for _, kv := range l.KVs {
 		if err := v.set(kv); err != nil {
 			return 0, err
 		}
 	}
 	if v.spansShards() {
-		v.known = l.fingerprint()
+		v.known = l
 	}
 	v.tell()
-	return l.rev, nil
+	return l.Revision, nil
 }
 
 func (v *nodesView) spansShards() bool {
@@ -151,7 +152,7 @@ func (v *nodesView) spansShards() bool {
 }
 
 func (v *nodesView) Apply(_ context.Context, events []*clientv3.Event, last bool) error {
-	v.known = fingerprint{}
+	v.known = etcdlist.Listing{} // a watch can have skipped other events if etcd was restored
 	for _, ev := range events {
 		if ev.Type != clientv3.EventTypePut {
 			delete(v.nodes, string(ev.Kv.Key))
