@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -83,6 +84,24 @@ func TestDriverMakesSnapshotsByItself(t *testing.T) {
 			if want := "automatic.shop-2000-01-" + day + "-03-00-0"; len(w.made) > i+1 && w.made[i+1][:len(want)] != want {
 				t.Errorf("made %s, want %s...", w.made[i+1], want)
 			}
+		}
+	})
+}
+
+func TestFailedSnapshotAttemptIsAnEvent(t *testing.T) {
+	withSettledShop(t, func(t *testing.T, w *world, d *Driver) {
+		s := Snapshot{Name: "s", Status: spec.SnapshotStatus{ClusterName: "shop", Status: spec.Creating}}
+		w.snapshots[s.Name], w.events = new(s), nil
+		for _, reason := range []string{"signal: killed", "signal: killed", ""} {
+			next := s.Status
+			next.Reason, next.CreatedAt = reason, next.CreatedAt.Add(time.Second)
+			if err := d.setSnapshotStatus(t.Context(), s, next); err != nil {
+				t.Fatal(err)
+			}
+			s.Status = next
+		}
+		if len(w.events) != 1 || !strings.Contains(w.events[0], "retrying: signal: killed") {
+			t.Errorf("the events are %q", w.events)
 		}
 	})
 }

@@ -90,7 +90,7 @@ func (d *Driver) carryOutSnapshot(ctx context.Context, in SnapshotInput, made Sn
 	return made.Again, nil
 }
 
-// setSnapshotStatus stores a status if it has changed, and reports a new phase as an event.
+// setSnapshotStatus stores a status if it has changed, and reports a new phase or a failed attempt as an event.
 func (d *Driver) setSnapshotStatus(ctx context.Context, s Snapshot, next spec.SnapshotStatus) error {
 	if sameJSON(next, s.Status) {
 		return nil
@@ -99,9 +99,12 @@ func (d *Driver) setSnapshotStatus(ctx context.Context, s Snapshot, next spec.Sn
 		return err
 	}
 	d.changed(keyCluster + s.Status.ClusterName)
-	if next.Status == s.Status.Status {
-		return nil
-	}
 	e := Event{Warning: next.Status == spec.Failed, Reason: "Snapshot", Message: fmt.Sprintf("snapshot %s is %s %s", s.Name, next.Status, next.Reason)}
+	if next.Status == s.Status.Status {
+		if next.Status != spec.Creating || next.Reason == "" || next.Reason == s.Status.Reason {
+			return nil
+		}
+		e.Warning, e.Message = true, fmt.Sprintf("an attempt at snapshot %s has failed, retrying: %s", s.Name, next.Reason)
+	}
 	return d.cfg.Store.AddEvent(ctx, keySnapshots+s.Name, e)
 }
