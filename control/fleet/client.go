@@ -12,6 +12,7 @@ import (
 
 	"github.com/redoubtdb/redoubt/internal/base/backoff"
 	"github.com/redoubtdb/redoubt/internal/etcd/etcderr"
+	"github.com/redoubtdb/redoubt/internal/etcd/etcdlist"
 )
 
 var (
@@ -44,6 +45,8 @@ type Fleet struct {
 	cli *clientv3.Client
 	ttl time.Duration
 	log *slog.Logger
+
+	lists *etcdlist.Cache
 }
 
 // Open does no I/O. The client stays the caller's to close.
@@ -54,7 +57,7 @@ func Open(cli *clientv3.Client, o Options) *Fleet {
 	if o.Logger == nil {
 		o.Logger = slog.New(slog.DiscardHandler)
 	}
-	return &Fleet{cli: cli, ttl: o.TTL, log: o.Logger}
+	return &Fleet{cli: cli, ttl: o.TTL, log: o.Logger, lists: new(etcdlist.Cache)}
 }
 
 // do sends one transaction, once.

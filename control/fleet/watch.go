@@ -161,21 +161,23 @@ func (t *table[T]) keep(ctx context.Context) error {
 
 // Sync is of etcdwatch.View.
 func (t *table[T]) Sync(ctx context.Context) (int64, error) {
-	resp, err := t.f.txn(ctx, "list "+t.prefix, nil, []clientv3.Op{clientv3.OpGet(t.prefix, clientv3.WithPrefix())}, nil)
+	l, err := t.f.lists.List(ctx, func(ctx context.Context, conditions []clientv3.Cmp, gets ...clientv3.Op) (*clientv3.TxnResponse, error) {
+		return t.f.txn(ctx, "list "+t.prefix, conditions, gets, nil)
+	}, t.prefix)
 	if err != nil {
 		return 0, err
 	}
 	values := map[string]T{}
-	for _, kv := range resp.Responses[0].GetResponseRange().Kvs {
+	for _, kv := range l.KVs {
 		if err := t.set(values, kv); err != nil {
 			return 0, err
 		}
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.values, t.read, t.revision = values, true, resp.Header.Revision
+	t.values, t.read, t.revision = values, true, l.Revision
 	t.changed()
-	return resp.Header.Revision, nil
+	return l.Revision, nil
 }
 
 // Apply is of etcdwatch.View.

@@ -68,6 +68,20 @@ func (r resources) Cluster(ctx context.Context, name string) (*reconcile.Cluster
 	if err != nil {
 		return nil, err
 	}
+	return clusterOf(name, found)
+}
+
+// AllClusters implements reconcile.ClusterLister.
+func (r resources) AllClusters(ctx context.Context) (map[string]*reconcile.Cluster, error) {
+	all, err := r.Store.Clusters.All(ctx)
+	out := make(map[string]*reconcile.Cluster, len(all))
+	for _, found := range all {
+		out[found.Spec.Name], _ = clusterOf(found.Spec.Name, &found)
+	}
+	return out, err
+}
+
+func clusterOf(name string, found *wire.Resource[spec.Cluster]) (_ *reconcile.Cluster, err error) {
 	c := &reconcile.Cluster{Name: name, Version: found.Version, Spec: found.Spec, Created: found.Created}
 	if c.Status, err = status[spec.ClusterStatus](found.Status); err != nil {
 		return nil, fmt.Errorf("status of cluster %s: %w", name, err)

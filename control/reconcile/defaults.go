@@ -82,7 +82,7 @@ func (f *followers) refresh(ctx context.Context, store Store, hosts Fleet) error
 	if err != nil {
 		return err
 	}
-	names, err := store.Clusters(ctx)
+	clusters, err := allClusters(ctx, store)
 	if err != nil {
 		return err
 	}
@@ -90,14 +90,17 @@ func (f *followers) refresh(ctx context.Context, store Store, hosts Fleet) error
 	for _, h := range view.Hosts {
 		f.cores[h.ID] = h.CPUs
 	}
-	for _, name := range names {
+	groups := map[string]Parameters{}
+	for name, c := range clusters {
 		f.known[name] = true
-		// A cluster that cannot be read fails its own pass, and must not hold up the others.
-		c, err := store.Cluster(ctx, name)
-		if err != nil || c == nil {
+		if c == nil { // it fails its own pass, and must not hold up the others
 			continue
 		}
-		group, _ := store.Parameters(ctx, c.Spec.ParameterGroupName)
+		group, ok := groups[c.Spec.ParameterGroupName]
+		if !ok {
+			group, _ = store.Parameters(ctx, c.Spec.ParameterGroupName)
+			groups[c.Spec.ParameterGroupName] = group
+		}
 		if one, wants := asFollower(c, group.Values); wants {
 			f.all = append(f.all, one)
 		}

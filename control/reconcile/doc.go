@@ -55,5 +55,6 @@
 // sees as running, failed or done. The election key also guards each write of a resharding job.
 //
 // Passes that find nothing to do share their reads of the fleet, the snapshots and the operations. A pass that would
-// change anything reads those again first (lists.go).
+// change anything reads those again first (lists.go). A change triggers passes only for the clusters that it concerns
+// (triggers.go).
 package reconcile

@@ -95,8 +95,9 @@ type Driver struct {
 	placing  turn     // held from the look at the fleet to what is assigned
 	troubles sync.Map // of trouble, by cluster
 
-	followers followers
-	shared    sharedLists
+	followers  followers
+	shared     sharedLists
+	references references
 
 	mu       sync.Mutex
 	watching map[string]context.CancelFunc // by cluster
@@ -127,7 +128,7 @@ func (d *Driver) Run(ctx context.Context) error {
 	defer cancel(nil)
 	g, ctx := errgroup.WithContext(ctx)
 	g.Go(func() error { return d.cfg.Store.Watch(ctx, d.changed) })
-	g.Go(func() error { return d.cfg.Fleet.Watch(ctx, d.all) })
+	g.Go(func() error { return d.watchFleet(ctx) })
 	g.Go(func() error { return d.resync(ctx) })
 	if _, ok := d.cfg.Snapshotter.(Inventory); ok {
 		g.Go(func() error { return d.checkSnapshots(ctx) })
@@ -163,24 +164,6 @@ const (
 	keySnapshots = "snapshots/"
 	keyGroup     = "parameter-groups/" // in Input.Applied alone
 )
-
-// changed wishes for what a change of a resource concerns.
-func (d *Driver) changed(resource string) {
-	d.shared.outdate()
-	kind, _, _ := strings.Cut(resource, "/")
-	switch kind {
-	case "clusters", "snapshots":
-		d.queue.add(resource)
-	case "operations", "events":
-	default:
-		d.all()
-	}
-}
-
-func (d *Driver) all() {
-	d.shared.outdate()
-	d.queue.add(keyList)
-}
 
 func (d *Driver) work(ctx context.Context) error {
 	for {

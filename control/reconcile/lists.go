@@ -26,6 +26,25 @@ type OperationLister interface {
 	AllOperations(ctx context.Context) (map[string][]Operation, error)
 }
 
+// ClusterLister is a Store that reads all clusters at once.
+type ClusterLister interface {
+	// AllClusters returns the clusters by name, with nil for one that cannot be read.
+	AllClusters(ctx context.Context) (map[string]*Cluster, error)
+}
+
+// allClusters is ClusterLister.AllClusters for any Store.
+func allClusters(ctx context.Context, store Store) (map[string]*Cluster, error) {
+	if lister, ok := store.(ClusterLister); ok {
+		return lister.AllClusters(ctx)
+	}
+	names, err := store.Clusters(ctx)
+	all := map[string]*Cluster{}
+	for _, name := range names {
+		all[name], _ = store.Cluster(ctx, name)
+	}
+	return all, err
+}
+
 // sharedLists are the last reads. The zero value has none.
 type sharedLists struct {
 	changes    atomic.Uint64

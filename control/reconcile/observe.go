@@ -39,6 +39,7 @@ func (d *Driver) observe(ctx context.Context, c *Cluster) (observed, error) {
 			return in, err
 		}
 	}
+	d.references.reset(c.Name)
 	group, err := d.cfg.Store.Parameters(ctx, c.Spec.ParameterGroupName)
 	if err != nil {
 		return in, err
@@ -52,6 +53,9 @@ func (d *Driver) observe(ctx context.Context, c *Cluster) (observed, error) {
 	}
 	in.Applied = map[string]time.Time{keyGroup + c.Spec.ParameterGroupName: group.Changed}
 	maps.Copy(in.Applied, access.Changed)
+	if len(access.Changed) > 0 { // a Store need not report it
+		d.references.set(c.Name, in.Applied)
+	}
 	if err := d.publish(ctx, &in, access); err != nil {
 		return in, err
 	}

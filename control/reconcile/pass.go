@@ -25,6 +25,8 @@ func (d *Driver) cluster(ctx context.Context, name string) (time.Duration, error
 	if c == nil {
 		d.unwatch(name)
 		d.memory.forget(name)
+		d.references.forget(name)
+		d.queue.add(keyOrphans)
 		d.jobs.ForgetCluster(name)
 		d.metrics.status(name, "")
 		d.metrics.role(name, nil)

@@ -84,6 +84,12 @@ func (c *Collection[S]) All(ctx context.Context) ([]wire.Resource[S], error) {
 // the newest revision each: the nodes' log is trimmed and compacted every second, so
 // an older one is soon gone.
 func (s *Store) page(ctx context.Context, prefix, after string, limit int, order clientv3.SortOrder) ([]*mvccpb.KeyValue, bool, error) {
+	if after == "" && limit == 0 && order == clientv3.SortAscend {
+		// Unlike a Get, a transaction is not retried by etcd's client, so any failure falls back to the former.
+		if l, err := s.lists.List(ctx, s.readIf, prefix); err == nil {
+			return l.KVs, false, nil
+		}
+	}
 	from, end := prefix, clientv3.GetPrefixRangeEnd(prefix)
 	if after != "" && order == clientv3.SortAscend {
 		from = prefix + after + "\x00"
@@ -95,6 +101,10 @@ func (s *Store) page(ctx context.Context, prefix, after string, limit int, order
 		return nil, false, fmt.Errorf("list %s: %w", prefix, err)
 	}
 	return resp.Kvs, resp.More, nil
+}
+
+func (s *Store) readIf(ctx context.Context, conditions []clientv3.Cmp, gets ...clientv3.Op) (*clientv3.TxnResponse, error) {
+	return s.etcd.Txn(ctx).If(conditions...).Then(gets...).Commit()
 }
 
 // target is what is read before a resource is changed, in one look.

@@ -11,6 +11,7 @@ import (
 
 	"github.com/redoubtdb/redoubt/control/spec"
 	"github.com/redoubtdb/redoubt/control/wire"
+	"github.com/redoubtdb/redoubt/internal/etcd/etcdlist"
 )
 
 const root = "/redoubt-control/"
@@ -32,8 +33,9 @@ type Store struct {
 	Operations      *Operations
 	Events          *Events
 
-	etcd *clientv3.Client
-	now  func() time.Time
+	etcd  *clientv3.Client
+	now   func() time.Time
+	lists etcdlist.Cache
 }
 
 // Open returns the store in an etcd, and makes what is there always. The client stays

@@ -116,7 +116,7 @@ func (in *installation) runNode(ctx context.Context, a fleet.Assignment) error {
 func (in *installation) create(name string) {
 	_, err := in.resources.ACLs.Create(in.ctx, "test", spec.ACL{Name: name})
 	in.must(err)
-	_, err = in.resources.Clusters.Create(in.ctx, "test", spec.Cluster{Name: name, ACLName: name, NodeMemory: 1 << 30, TLSEnabled: true})
+	_, err = in.resources.Clusters.Create(in.ctx, "test", spec.Cluster{Name: name, ACLName: name, NodeMemory: 1 << 30, TLSEnabled: true, DefaultsVersion: spec.DefaultsV2})
 	in.must(err)
 }
 
@@ -145,26 +145,34 @@ func (in *installation) measure(clusters int, run func()) cost {
 	}
 }
 
-// runClusters measures an installation whose resources do not change.
-func runClusters(t *testing.T, clusters int) (idle cost) {
+// creationSpan spreads the creations, so that the passes that they trigger do not coalesce.
+const creationSpan = 10 * time.Second
+
+// phases are the costs of a cluster while all are created, one after the other, and while all are idle.
+type phases struct{ creating, idle cost }
+
+func runClusters(t *testing.T, clusters int) (p phases) {
 	bubble.Test(t, func(t *testing.T) {
 		in := install(t)
-		for i := range clusters {
-			in.create(fmt.Sprintf("c%03d", i))
-		}
-		time.Sleep(warmUp)
-		t.Logf("creating %d clusters has read %d kB for each", clusters, in.Etcd.TakeUsage().ReadBytes/clusters/1000)
+		p.creating = in.measure(clusters, func() {
+			for i := range clusters {
+				in.create(fmt.Sprintf("c%03d", i))
+				time.Sleep(creationSpan / time.Duration(clusters))
+			}
+			time.Sleep(warmUp)
+		})
 		in.checkAvailable()
-		idle = in.measure(clusters, func() { time.Sleep(time.Minute) })
+		p.idle = in.measure(clusters, func() { time.Sleep(time.Minute) })
 		in.checkAvailable()
 	})
-	return idle
+	return p
 }
 
 func compareInstallations(t *testing.T, few, many int) {
-	idleFew, idleMany := runClusters(t, few), runClusters(t, many)
-	checkTraffic(t, "idle", idleFew, idleMany)
-	if was, is := idleFew["scanned/min"], idleMany["scanned/min"]; was == 0 || is > 2*was {
+	a, b := runClusters(t, few), runClusters(t, many)
+	checkTraffic(t, "creating", a.creating, b.creating, 1.3)
+	checkTraffic(t, "idle", a.idle, b.idle, 1.3)
+	if was, is := a.idle["scanned/min"], b.idle["scanned/min"]; was == 0 || is > 2*was {
 		t.Errorf("etcd scans %.0f keys a minute for each of %d idle clusters, and %.0f for each of %d", was, few, is, many)
 	}
 }

@@ -67,7 +67,7 @@ func TestCostOfAShardDoesNotGrow(t *testing.T) {
 	const few, many = 3, 10
 	const tolerance = 1.25 // for the phases of timers, and for longer names
 	a, b := run(t, few), run(t, many)
-	checkTraffic(t, "busy", a.busy, b.busy)
+	checkTraffic(t, "busy", a.busy, b.busy, 2)
 	small, large := a.idle, b.idle
 	for unit, got := range large {
 		if got > small[unit]*tolerance {
@@ -90,6 +90,6 @@ func TestCostOfAShard(t *testing.T) {
 	}
 	t.Logf("%d shards\n%s%-16s %12.0f", *shardsFlag, table, "heap-KiB", c.heapKiB)
 	ten := run(t, 10)
-	checkTraffic(t, "idle", ten.idle, c.idle)
-	checkTraffic(t, "busy", ten.busy, c.busy)
+	checkTraffic(t, "idle", ten.idle, c.idle, 2)
+	checkTraffic(t, "busy", ten.busy, c.busy, 2)
 }
