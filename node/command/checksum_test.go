@@ -23,6 +23,39 @@ func finishChecksum(c *keyspace.Checksum) uint64 {
 	}
 }
 
+// verification keeps a checksum of a subject running between its requests, and compares each result with the replica's.
+type verification struct {
+	enabled bool
+	running *keyspace.Checksum
+	want    uint64
+	passed  int
+}
+
+func (v *verification) step(s *subject) error {
+	switch {
+	case !v.enabled:
+	case v.running == nil:
+		v.running, v.want = s.ks.BeginChecksum(slot.All()), finishChecksum(s.replica.BeginChecksum(slot.All()))
+	case v.running.Void() != nil:
+		v.stop()
+	default:
+		if got, done := v.running.Step(1000); done {
+			if v.stop(); got != v.want {
+				return fmt.Errorf("the checksum is %x, but the replica had %x", got, v.want)
+			}
+			v.passed++
+		}
+	}
+	return nil
+}
+
+func (v *verification) stop() {
+	if v.running != nil {
+		v.running.Close()
+		v.running = nil
+	}
+}
+
 // checksumWrites are commands that keep their values large. In them, N is a number below 200, F a number below 5,
 // ID an ID of a stream, and END a side of a list.
 var checksumWrites = map[string][]string{

@@ -29,7 +29,7 @@ const (
 // names its seed; the sequence depends on nothing else.
 func TestEqualsRedis(t *testing.T) {
 	redis := startOracle(t, testenv.RedisDebian)
-	successes, keys := map[string]int{}, 0
+	successes, keys, verified := map[string]int{}, 0, 0
 	first, count := testenv.Seed(t, 0), testenv.Rounds(t, sequences)
 	for seed := first; seed < first+uint64(count); seed++ {
 		d := newDriver(t, redis.Addr, seed)
@@ -41,12 +41,16 @@ func TestEqualsRedis(t *testing.T) {
 			successes[name] += n
 		}
 		keys += d.subject.ks.Len()
+		verified += d.verification.passed
 		if t.Failed() {
 			t.Fatalf("stop at the first sequence that differs; again: REDOUBT_TEST_SEED=%d REDOUBT_TEST_ROUNDS=1 go test -run %s ./node/command", seed, t.Name())
 		}
 	}
 	if count < sequences {
 		return // too few to say more
+	}
+	if verified < count {
+		t.Errorf("only %d verifications have finished in %d sequences", verified, count)
 	}
 	if keys < count {
 		t.Errorf("%d sequences end with %d keys: their digests say little", count, keys)
@@ -91,6 +95,8 @@ type driver struct {
 	successes map[string]int
 	recent    []string // the last requests, to explain a difference
 	later     *later   // nil: the server is Redis 7.0
+
+	verification verification
 }
 
 func newDriver(t *testing.T, addr string, seed uint64) *driver {
@@ -102,6 +108,7 @@ func newDriver(t *testing.T, addr string, seed uint64) *driver {
 		events:  commandtest.Dial(t, addr),
 		subject: newSubject(t, seed, now, 2+int(seed%2)),
 	}
+	d.verification.enabled = seed%4 >= 2 // it divides the keys by slot, which the other sequences leave undone
 	d.redis.Do("HELLO", strconv.Itoa(d.subject.out.Proto))
 	d.redis.Do("FLUSHALL")
 	d.redis.Do("DEBUG", "SET-ACTIVE-EXPIRE", "0")
@@ -211,6 +218,9 @@ func (d *driver) step(args [][]byte, want []byte) {
 	}
 	d.subject.strict = len(d.recent)%strictEvery == 0
 	got, cmd := d.subject.do(args)
+	if err := d.verification.step(d.subject); err != nil {
+		d.fail("%s: %v", line, err)
+	}
 	name := ""
 	if cmd != nil {
 		name = cmd.FullName()
@@ -351,6 +361,7 @@ func (d *driver) checkEvents() {
 
 // finish compares the data both servers and the replica end with.
 func (d *driver) finish() {
+	defer d.verification.stop()
 	if d.t.Failed() {
 		return
 	}
