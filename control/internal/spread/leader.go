@@ -26,7 +26,7 @@ const (
 var ErrLost = errors.New("lost contact with the control plane that ran the task")
 
 // Run runs a task on one machine, and returns its output. f is the election key. After a helper's failure, of which
-// only the text is known, the task's retry runs on this machine.
+// only the text is known, the task's retry runs on this machine. After a failure here, the helpers are asked first.
 func (p *Pool) Run(ctx context.Context, f reconcile.Fence, t Task) ([]byte, error) {
 	o := &offer{p: p, fence: f, id: rand.Text(), task: t}
 	defer o.remove(ctx)
@@ -36,12 +36,17 @@ func (p *Pool) Run(ctx context.Context, f reconcile.Fence, t Task) ([]byte, erro
 	}
 	if here {
 		defer p.release(t.Needs)
-		return p.cfg.Execute(ctx, f, t)
+		out, err := p.cfg.Execute(ctx, f, t)
+		if err != nil && ctx.Err() == nil && !errors.Is(err, reconcile.ErrPermanent) {
+			p.failedOn.Store(t.subject(), onLeader)
+			err = fmt.Errorf("on control plane %s: %w", p.cfg.ID, err)
+		}
+		return out, err
 	}
 	defer p.countElsewhere(-1)
 	out, err := o.await(ctx)
 	if err != nil {
-		p.keepHere.Store(t.subject(), true)
+		p.failedOn.Store(t.subject(), onHelper)
 	}
 	return out, err
 }
@@ -72,14 +77,16 @@ func (o *offer) place(ctx context.Context) (here bool, err error) {
 	case <-ctx.Done():
 		return false, context.Cause(ctx)
 	}
-	_, keep := p.keepHere.LoadAndDelete(o.task.subject())
+	failed, _ := p.failedOn.LoadAndDelete(o.task.subject())
+	keep := failed == onHelper
 	for since, last := time.Now(), 0; err == nil; err = backoff.Sleep(ctx, checkEvery) {
 		reserved := p.reserve(needs, func(l load) bool {
 			if l.elsewhere < last && !l.fits(needs) { // a helper has become free
 				since = time.Now()
 			}
 			last = l.elsewhere
-			return l.leaderTakes(needs, keep || time.Since(since) >= offerFor)
+			declined := keep || time.Since(since) >= offerFor
+			return (declined || failed != onLeader) && l.leaderTakes(needs, declined)
 		})
 		claimed, err := o.update(ctx, !reserved && !keep)
 		if reserved && (claimed || err != nil) {

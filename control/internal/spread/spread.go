@@ -54,6 +54,14 @@ type Task struct {
 // subject is equal for a task and its retry.
 func (t Task) subject() string { return t.Cluster + "/" + t.Part }
 
+// site is where a task has run.
+type site int
+
+const (
+	onLeader site = iota
+	onHelper
+)
+
 // record is the value of a task's key.
 type record struct {
 	Task
@@ -87,7 +95,7 @@ type Pool struct {
 	cfg      Config
 	instance string
 	turn     chan struct{} // capacity 1; held by the task that looks for a machine
-	keepHere sync.Map      // the subjects whose last task has failed on a helper
+	failedOn sync.Map      // of site, by the subjects whose last task has failed
 
 	mu        sync.Mutex
 	running   int       // on this machine

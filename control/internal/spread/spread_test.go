@@ -131,6 +131,21 @@ func TestHelpersFailureIsRetriedOnTheLeader(t *testing.T) {
 	})
 }
 
+func TestLeadersFailureIsRetriedOnAHelper(t *testing.T) {
+	withLeader(t, ample, func(t *testing.T, m *machines) {
+		m.leader.cfg.Execute = func(context.Context, reconcile.Fence, Task) ([]byte, error) { return nil, errors.New("bad disk") }
+		for range 2 { // no helper takes the retry
+			if _, err := m.run("shop"); fmt.Sprint(err) != "on control plane leader: bad disk" {
+				t.Errorf("got %v", err)
+			}
+		}
+		m.add("helper", "1", ample)
+		if on, err := m.run("shop"); on != "helper" || err != nil {
+			t.Errorf("ran on %q: %v", on, err)
+		}
+	})
+}
+
 func TestOnlyTheFailedPartIsKeptOnTheLeader(t *testing.T) {
 	withLeader(t, Room{}, func(t *testing.T, m *machines) {
 		run := func(part, want string) {
