@@ -277,3 +277,26 @@ func TestNeverTrusts(t *testing.T) {
 		}
 	}
 }
+
+func TestWaitThatEndsDuringARequestKeepsTheProgress(t *testing.T) {
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	answered := false
+	f := &flaky{fail: func(*http.Request) (*http.Response, error) {
+		if answered {
+			cancel()
+			return nil, ctx.Err()
+		}
+		answered = true
+		return &http.Response{StatusCode: http.StatusOK, Header: http.Header{"Content-Type": {"application/json"}},
+			Body: body(`{"state":"running","progress":{"text":"no host has room"}}`)}, nil
+	}}
+	f.times.Store(100)
+	c, err := client.New(client.Config{URL: "https://127.0.0.1", Token: "token", Transport: f})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := c.Wait(ctx, "1", nil); !errors.Is(err, context.Canceled) || !strings.Contains(err.Error(), "no host has room") {
+		t.Errorf("got %v", err)
+	}
+}

@@ -39,7 +39,7 @@ func (c *Client) Wait(ctx context.Context, id string, tell func(wire.Operation))
 	for {
 		op, err := c.Operation(ctx, id)
 		if err != nil {
-			return fmt.Errorf("wait for operation %s: %w", id, err)
+			return waitError(id, last, err)
 		}
 		if tell != nil && (op.State != last.State || op.Progress != last.Progress) {
 			tell(*op)
@@ -53,11 +53,19 @@ func (c *Client) Wait(ctx context.Context, id string, tell func(wire.Operation))
 			return &OperationError{Operation: *op}
 		}
 		if err := c.pause(ctx, poll); err != nil {
-			if op.Progress.Text != "" {
-				err = fmt.Errorf("%w; last progress: %s", err, op.Progress.Text)
-			}
-			return fmt.Errorf("wait for operation %s, which is %s: %w", id, op.State, err)
+			return waitError(id, last, err)
 		}
 		poll = min(2*poll, maxPoll)
 	}
+}
+
+// waitError adds what was last seen of an operation, if anything.
+func waitError(id string, last wire.Operation, err error) error {
+	if last.State == "" {
+		return fmt.Errorf("wait for operation %s: %w", id, err)
+	}
+	if last.Progress.Text != "" {
+		err = fmt.Errorf("%w; last progress: %s", err, last.Progress.Text)
+	}
+	return fmt.Errorf("wait for operation %s, which is %s: %w", id, last.State, err)
 }

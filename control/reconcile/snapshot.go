@@ -54,10 +54,12 @@ func DecideSnapshot(in SnapshotInput) SnapshotDecision {
 	for _, o := range in.Operations {
 		before := o
 		switch {
+		case o.Kind == "delete" && in.Making.Running:
+			o.State, o.Text = OpRunning, "waiting for the snapshot's creation to end"
 		case o.Kind == "delete": // ends with the snapshot
 			o.State, o.Text = OpRunning, in.Removing.operationText()
 		case in.Snapshot.Deleting:
-			o = o.failed("deleting the snapshot")
+			o = o.failed("the snapshot was deleted before it was complete")
 		case st.Status == spec.Available:
 			o.State, o.Text = OpDone, ""
 		case st.Status == spec.Failed:

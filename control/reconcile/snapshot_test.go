@@ -77,3 +77,10 @@ func TestRefusedDeletionSaysWhy(t *testing.T) {
 		t.Errorf("the operation says %q", got)
 	}
 }
+
+func TestDeletionSaysThatItWaitsForTheCreation(t *testing.T) {
+	d := DecideSnapshot(SnapshotInput{Snapshot: Snapshot{Deleting: true}, Making: Job{Running: true}, Operations: []Operation{{Kind: "delete"}}})
+	if got := d.Operations[0].Text; got != "waiting for the snapshot's creation to end" {
+		t.Errorf("the operation says %q", got)
+	}
+}

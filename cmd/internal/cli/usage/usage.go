@@ -67,7 +67,11 @@ func OneArg(name string) cobra.PositionalArgs {
 	return func(cmd *cobra.Command, args []string) error {
 		switch len(args) {
 		case 0:
-			return Errorf(cmd, "%s needs a %s", cmd.CommandPath(), name)
+			article := "a"
+			if strings.IndexAny(name, "aeio") == 0 {
+				article = "an"
+			}
+			return Errorf(cmd, "%s needs %s %s", cmd.CommandPath(), article, name)
 		case 1:
 			return nil
 		}
