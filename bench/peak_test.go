@@ -40,15 +40,18 @@ func TestChurn(t *testing.T) {
 func TestNodeStaysWithinTheSizingRule(t *testing.T) {
 	testenv.Exhaustive(t)
 	const allowed = 529
-	report := reportOf(t, "-fragmentation", "fields|large hashes", "-node-flags", "--lease-ttl=30s")
-	rows := regexp.MustCompile(redoubtOne+` \| \d+ \| (\d+) \|`).FindAllStringSubmatch(report, -1)
-	if len(rows) != 2 {
-		t.Fatalf("want two rows of a node in\n%s", report)
-	}
-	for _, row := range rows {
-		if peak, _ := strconv.Atoi(row[1]); peak > allowed {
-			t.Errorf("a peak of %d MiB in\n%s", peak, report)
-		}
+	for _, kind := range []string{"fields", "large hashes"} {
+		t.Run(kind, func(t *testing.T) {
+			report := reportOf(t, "-fragmentation", kind, "-node-flags", "--lease-ttl=30s")
+			rows := regexp.MustCompile(redoubtOne+` \| \d+ \| (\d+) \|`).FindAllStringSubmatch(report, -1)
+			if len(rows) != 1 {
+				t.Fatalf("want one row of a node in\n%s", report)
+			}
+			peak, _ := strconv.Atoi(rows[0][1])
+			if t.Logf("a peak of %d MiB", peak); peak > allowed {
+				t.Errorf("more than %d MiB in\n%s", allowed, report)
+			}
+		})
 	}
 }
 

@@ -35,6 +35,7 @@ var plan = []rule{
 	{pkg: "internal/test/pages", kind: cluster},
 
 	// Slow tests of the migration tool, the benchmark and the fault campaign's own parts.
+	{pkg: "bench", tests: "TestNodeStaysWithinTheSizingRule|TestJobHashesTakeLittleMoreThanInRedis", kind: alone}, // measure memory, at full size
 	{pkg: "bench", raceLater: true},
 	{pkg: "internal/app/importer", raceLater: true},
 	{pkg: "internal/app/exporter", tests: "TestStalledReplicaHoldsNothingBack", kind: servers}, // measures memory
