@@ -577,6 +577,26 @@ func TestDecideTellsWhatNeverEnds(t *testing.T) {
 	}
 }
 
+func TestPlannedExitDoesNotBlock(t *testing.T) {
+	for _, c := range []struct {
+		state                    fleet.State
+		planned, locked, blocked bool
+	}{
+		{state: fleet.BackingOff, planned: true},
+		{state: fleet.BackingOff, blocked: true},
+		{state: fleet.BackingOff, planned: true, locked: true, blocked: true},
+		{state: fleet.Failed, planned: true, blocked: true}, // the next start has failed
+	} {
+		in := scene(1)
+		st := in.Assigned[1].Status
+		st.State, st.PlannedRestart, st.Locked, st.Message = c.state, c.planned, c.locked, "it exited"
+		in.Nodes = in.Nodes[:1]
+		if d := Decide(in); d.Stalled != c.blocked || (d.Status.Reason != "") != c.blocked {
+			t.Errorf("%+v: stalled %t, blocked %q", c, d.Stalled, d.Status.Reason)
+		}
+	}
+}
+
 func TestDeletionIsLeftToThePassThatSeesIt(t *testing.T) {
 	in := scene(1)
 	in.Operations = []Operation{{ID: "o", Kind: "delete", Version: in.Cluster.Version, State: OpPending}}

@@ -175,8 +175,8 @@ func (s *shardDecider) count(victims []*member) {
 			s.pend("node %s is %s", m.Node, m.stateText())
 			if why := m.fails(); why != "" {
 				s.stall("node %s: %s", m.Node, why)
-			} else if m.Status != nil && m.Status.Message != "" && (m.Status.State != fleet.Running || m.Status.Locked) {
-				s.block("node %s: %s", m.Node, m.Status.Message)
+			} else if st := m.Status; st != nil && st.Message != "" && (st.Locked || st.State != fleet.Running && !m.restarting()) {
+				s.block("node %s: %s", m.Node, st.Message)
 			}
 		case m.why != "":
 			s.pend("node %s will be replaced: %s", m.Node, m.why)
@@ -187,7 +187,13 @@ func (s *shardDecider) count(victims []*member) {
 	}
 }
 
-// manyRestarts is after how many a node that is being started is taken to end once more.
+// restarting reports whether the member has exited as planned, and its agent is about to start it again.
+func (m *member) restarting() bool {
+	st := m.Status
+	return st != nil && st.State == fleet.BackingOff && st.PlannedRestart && !st.Locked
+}
+
+// manyRestarts is the number of restarts after which a starting node counts as being in a crash loop.
 const manyRestarts = 5
 
 // fails says why a member does not run, also while the next try is under way; "" when it does, or
@@ -195,7 +201,7 @@ const manyRestarts = 5
 func (m *member) fails() string {
 	st := m.Status
 	switch {
-	case st == nil || m.serving():
+	case st == nil || m.serving() || m.restarting():
 		return ""
 	case st.State == fleet.Failed || st.State == fleet.BackingOff:
 		return st.Message
@@ -218,6 +224,8 @@ func (m *member) stateText() string {
 		return "quarantined, because " + m.node.Repair.Quarantine
 	case m.node != nil && m.node.Indexing:
 		return "building its search indexes"
+	case m.restarting():
+		return "restarting"
 	case m.Status.State != fleet.Running:
 		return string(m.Status.State)
 	case m.node == nil:
