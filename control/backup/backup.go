@@ -57,6 +57,7 @@ import (
 	"github.com/redoubtdb/redoubt/internal/app/childexit"
 	"github.com/redoubtdb/redoubt/internal/base/bytesize"
 	"github.com/redoubtdb/redoubt/internal/base/child"
+	"github.com/redoubtdb/redoubt/internal/base/priority"
 	"github.com/redoubtdb/redoubt/s3segments"
 	"github.com/redoubtdb/redoubt/snapshot"
 )
@@ -245,7 +246,11 @@ func (w *Worker) childWith(ctx context.Context, cluster string, files []*os.File
 		return nil, err
 	}
 	defer held.Close()
-	if err = cmd.Run(); err == nil {
+	if err = cmd.Start(); err == nil {
+		priority.PreferForOOMKill(cmd.Process) // nodes run on the same machine, and are usually larger
+		err = cmd.Wait()
+	}
+	if err == nil {
 		return out.Bytes(), nil
 	}
 	if ctx.Err() != nil {

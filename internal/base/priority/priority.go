@@ -14,7 +14,7 @@ const Lowest = 19
 // Lower makes this process the OOM killer's first choice, and sets its nice value unless that is 0.
 // It skips what the system does not permit.
 func Lower(nice int) {
-	_ = os.WriteFile("/proc/self/oom_score_adj", []byte("1000"), 0)
+	preferForOOMKill("self")
 	if nice == 0 {
 		return
 	}
@@ -27,4 +27,11 @@ func Lower(nice int) {
 		}
 	}
 	_ = syscall.Setpriority(syscall.PRIO_PROCESS, 0, nice)
+}
+
+// PreferForOOMKill makes a child process the OOM killer's first choice, where the system permits it.
+func PreferForOOMKill(child *os.Process) { preferForOOMKill(strconv.Itoa(child.Pid)) }
+
+func preferForOOMKill(process string) {
+	_ = os.WriteFile(filepath.Join("/proc", process, "oom_score_adj"), []byte("1000"), 0)
 }
