@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -49,7 +50,7 @@ func (t *trouble) set(text string) bool { return t.text.Swap(text) != text && te
 
 func (t *trouble) String() string {
 	text, _ := t.text.Load().(string)
-	return printable.Line(text)
+	return printable.Line(strings.ReplaceAll(text, "\n", "; ")) // joined errors have one line each
 }
 
 func errorText(err error) string {
