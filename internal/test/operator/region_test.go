@@ -205,10 +205,14 @@ func (w *world) withClient(ctx context.Context, r *region, name string, use func
 	if err != nil {
 		return err
 	}
+	return w.connect(status, status.ClusterEndpoint, use)
+}
+
+func (w *world) connect(status spec.ClusterStatus, to spec.Endpoint, use func(redis.UniversalClient) error) error {
 	roots := x509.NewCertPool()
 	roots.AppendCertsFromPEM([]byte(status.CACertificate))
 	client := redis.NewUniversalClient(&redis.UniversalOptions{
-		Addrs:    []string{fmt.Sprint(status.ClusterEndpoint.Address, ":", status.ClusterEndpoint.Port)},
+		Addrs:    []string{fmt.Sprint(to.Address, ":", to.Port)},
 		Username: "shop", Password: w.password, TLSConfig: &tls.Config{RootCAs: roots},
 		IsClusterMode: len(status.Shards) > 1, MaxRetries: -1, ContextTimeoutEnabled: true,
 	})

@@ -15,6 +15,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/redis/go-redis/v9"
+
 	"github.com/redoubtdb/redoubt/internal/app/machine/home"
 	"github.com/redoubtdb/redoubt/internal/test/cluster"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
@@ -130,7 +132,7 @@ func (w *world) setUp() {
 	out := w.plainly(founder, "cluster create shop --node-memory 256MiB --mirror-store other --wait")
 	w.password = w.find(`rediss://shop:(\S+)@`, out)
 	w.plainly(founder, "cluster create archive --acl-name shop --wait "+small)
-	w.send(w.east, "archive", "SET", archiveKey, 1)
+	w.fillArchive()
 	w.plainly(w.west.reachable(), "acl create inherited")
 	w.createStandby()
 	w.await(healthCheck, "the check of refusals sees cluster shop", func(context.Context) error {
@@ -142,6 +144,23 @@ func (w *world) setUp() {
 	w.Cleanup(w.ledger.stop)
 	w.awaitHealth()
 	w.plainly(founder, "cluster snapshot create %s --cluster-name shop --wait", w.newBackup())
+}
+
+// fillArchive writes directly to the node, so that its log is idle afterwards. A write through the endpoint leaves a
+// reply record, whose expiry is logged one and two minutes later.
+func (w *world) fillArchive() {
+	w.await(healthCheck, "archive's node accepts a write", func(ctx context.Context) error {
+		status, err := w.east.status(ctx, "archive")
+		if err != nil {
+			return err
+		}
+		if len(status.Shards) == 0 || len(status.Shards[0].Nodes) == 0 {
+			return errors.New("it is not listed")
+		}
+		return w.connect(status, status.Shards[0].Nodes[0].Endpoint, func(c redis.UniversalClient) error {
+			return c.Set(ctx, archiveKey, 1, 0).Err()
+		})
+	})
 }
 
 func (w *world) runStep(s step) {
