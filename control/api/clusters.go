@@ -47,6 +47,7 @@ func (a *API) clusters() *endpoint[spec.Cluster, spec.Cluster, spec.Cluster] {
 		if err := a.settleDefaults(r, was, c); err != nil {
 			return *c, err
 		}
+		a.warnOfShrinking(r, was, c)
 		if was != nil && c.EngineVersion == "" {
 			c.EngineVersion = was.EngineVersion
 		}

@@ -12,7 +12,6 @@ import (
 	"github.com/redoubtdb/redoubt/control/reconcile"
 	"github.com/redoubtdb/redoubt/control/spec"
 	"github.com/redoubtdb/redoubt/control/store"
-	"github.com/redoubtdb/redoubt/control/wire"
 )
 
 const plainForOldClient = "the cluster's snapshots are not encrypted, because this client is too old to ask for the default: " +
@@ -80,7 +79,7 @@ func (a *API) giveDefaults(r *request, c *spec.Cluster) error {
 		h = source.Heritage()
 	}
 	if c.Take(h, open); r.omitsFalse() && h.EncryptSnapshots && c.KMSKeyARN != "" && !c.EncryptSnapshots {
-		r.answer.Header().Set(wire.WarningHeader, plainForOldClient)
+		r.warn(plainForOldClient)
 	}
 	return nil
 }

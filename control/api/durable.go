@@ -38,6 +38,6 @@ func (a *API) saveState(r *request) {
 	defer cancel()
 	if err := a.state.Save(ctx); err != nil {
 		a.log.Warn("a change is not yet durable", "request", r.id, "err", err)
-		r.answer.Header().Set(wire.WarningHeader, notDurable)
+		r.warn(notDurable)
 	}
 }

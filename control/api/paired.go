@@ -155,7 +155,7 @@ func (a *API) checkPaired(r *request, was, next any) error {
 	switch text := strings.Join(missed, "; "); {
 	case text == "":
 	case leads: // it also serves a pair with the opposite roles, so neither region could go first
-		r.answer.Header().Set(wire.WarningHeader, text)
+		r.warn(text)
 	default:
 		return wrongPhase(text)
 	}

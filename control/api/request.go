@@ -33,6 +33,14 @@ type request struct {
 	givesData bool        // it is recorded though it only reads
 }
 
+// warn adds a warning to the response. All share one header, because clients read only the first.
+func (r *request) warn(text string) {
+	if earlier := r.answer.Header().Get(wire.WarningHeader); earlier != "" {
+		text = earlier + "; " + text
+	}
+	r.answer.Header().Set(wire.WarningHeader, text)
+}
+
 // by is who asks, in operations and events.
 func (r *request) by() string { return "token " + r.token.ID }
 
