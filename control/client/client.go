@@ -52,6 +52,8 @@ type Config struct {
 	Transport http.RoundTripper
 	// Warn receives warnings about requests that succeeded, with the request's context. It may be nil.
 	Warn func(ctx context.Context, message string)
+	// Retrying receives the error of each attempt that will be repeated. It may be nil.
+	Retrying func(error)
 	// Direct ignores HTTPS_PROXY. It has no effect with a Transport.
 	Direct bool
 }
@@ -70,6 +72,8 @@ type Client struct {
 	warn  func(context.Context, string)
 	http  *http.Client
 	pause func(ctx context.Context, d time.Duration) error
+
+	retrying func(error)
 }
 
 // New makes a client; nothing is asked yet.
@@ -84,7 +88,7 @@ func New(c Config) (*Client, error) {
 	if c.TokenSource == nil {
 		c.TokenSource = func(context.Context) (wire.Secret, error) { return c.Token, nil }
 	}
-	cl := &Client{base: u, token: c.TokenSource, agent: c.UserAgent, warn: c.Warn, pause: backoff.Sleep, http: &http.Client{
+	cl := &Client{base: u, token: c.TokenSource, agent: c.UserAgent, warn: c.Warn, retrying: c.Retrying, pause: backoff.Sleep, http: &http.Client{
 		// The API redirects nobody, and the token is for it alone.
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 		Transport:     c.Transport,
@@ -165,6 +169,9 @@ func (c *Client) retry(ctx context.Context, k call, send func(body []byte) error
 		after, again := c.mayRetry(&k, err)
 		if err == nil || !again || try == maxTries || ctx.Err() != nil {
 			return err
+		}
+		if c.retrying != nil {
+			c.retrying(err)
 		}
 		wait := max(after, pause/2+rand.N(pause/2))
 		if c.pause(ctx, wait) != nil {

@@ -249,11 +249,14 @@ func TestRetries(t *testing.T) {
 	} {
 		f := &flaky{next: a.HTTP.Transport, fail: k.fail}
 		f.times.Store(2)
-		c, err := client.New(client.Config{URL: a.URL, Token: wire.Secret(a.Tokens[wire.Admin]), Transport: f})
+		var notices int64
+		c, err := client.New(client.Config{URL: a.URL, Token: wire.Secret(a.Tokens[wire.Admin]), Transport: f, Retrying: func(error) { notices++ }})
 		if err != nil {
 			t.Fatal(err)
 		}
-		err = k.do(c)
+		if err = k.do(c); notices != k.want-1 {
+			t.Errorf("%s: %d notices of a retry", k.name, notices)
+		}
 		if got := f.seen.Load(); got != k.want || (err == nil) != (k.want == 3) {
 			t.Errorf("%s: %d tries, want %d; %v", k.name, got, k.want, err)
 		}

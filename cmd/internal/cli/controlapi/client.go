@@ -80,7 +80,7 @@ func (a *Options) Open(cmd *cobra.Command) (*apiclient.Client, error) {
 		}
 	}
 	warn := func(_ context.Context, message string) { cmd.PrintErrln("Warning:", message) }
-	c, err := apiclient.New(apiclient.Config{URL: a.api, Token: wire.Secret(a.Token), TokenSource: source, CA: ca, Direct: a.OnServer(), UserAgent: "redoubt/" + node.Version(), Warn: warn})
+	c, err := apiclient.New(apiclient.Config{URL: a.api, Token: wire.Secret(a.Token), TokenSource: source, CA: ca, Direct: a.OnServer(), UserAgent: "redoubt/" + node.Version(), Warn: warn, Retrying: output.RetryNotice(cmd.ErrOrStderr())})
 	if err != nil {
 		return nil, usage.Errorf(cmd, "--api: %w", err)
 	}

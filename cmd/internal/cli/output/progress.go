@@ -15,6 +15,8 @@ const (
 	// progressAfter is the delay before the line first appears.
 	progressAfter = 300 * time.Millisecond
 	progressEvery = 200 * time.Millisecond
+
+	wipe = "\r\x1b[K"
 )
 
 // Progress is a status line for a long operation. It prints only on a terminal, and owns one goroutine, which Done
@@ -54,7 +56,6 @@ func (p *Progress) Done() {
 
 func (p *Progress) draw() {
 	defer close(p.over)
-	const wipe = "\r\x1b[K"
 	wait := time.NewTimer(progressAfter)
 	defer wait.Stop()
 	drawn := false
@@ -73,6 +74,16 @@ func (p *Progress) draw() {
 		fmt.Fprint(p.w, wipe+printable.Line(text))
 		drawn = true
 		wait.Reset(progressEvery)
+	}
+}
+
+// RetryNotice returns a function that prints the first error that it is given. Like Progress, it prints only on a terminal.
+func RetryNotice(w io.Writer) func(error) {
+	var once sync.Once
+	return func(err error) {
+		if IsTerminal(w) {
+			once.Do(func() { fmt.Fprintln(printable.Raw(w), wipe+"Retrying:", printable.Line(err.Error())) })
+		}
 	}
 }
 
