@@ -2,6 +2,7 @@ package doctor
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
@@ -10,6 +11,7 @@ import (
 
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/app/admin"
+	"github.com/redoubtdb/redoubt/internal/base/diskspace"
 	"github.com/redoubtdb/redoubt/internal/crypto/tlsfiles"
 	"github.com/redoubtdb/redoubt/internal/etcd/etcdset"
 	"github.com/redoubtdb/redoubt/internal/storage/clusterlog"
@@ -129,6 +131,11 @@ func (e *examination) anyShard() admin.Shard { return e.target.Shard(e.Shards.Sh
 
 func (e *examination) examineDisk(path, purpose string, need int64) {
 	if path == "" {
+		return
+	}
+	// A lack of permission says nothing, because the directory may belong to another user's service.
+	if why := diskspace.Writable(path); errors.Is(why, unix.ENOTDIR) || errors.Is(why, unix.EROFS) {
+		e.report.Add(Warning, AreaDisks, fmt.Sprintf("%s, for %s: %v", path, purpose, why), "Make it a writable directory.")
 		return
 	}
 	var fs unix.Statfs_t

@@ -68,10 +68,16 @@ func Spare(dir string) int64 {
 	return free - reserve
 }
 
-// Free is Spare that also counts the free space of a directory without a reserve.
+// Writable reports why this process cannot create files in a directory, or nil.
+func Writable(dir string) error {
+	const writeAndSearch = 0o3
+	return syscall.Access(cmp.Or(dir, os.TempDir())+"/.", writeAndSearch) // the suffix excludes a file
+}
+
+// Free is Spare that also counts the free space of a directory without a reserve. It is 0 unless that is Writable.
 func Free(dir string) int64 {
 	var fs syscall.Statfs_t
-	if syscall.Statfs(dir, &fs) != nil {
+	if Writable(dir) != nil || syscall.Statfs(dir, &fs) != nil {
 		return 0
 	}
 	return min(int64(fs.Bavail)*int64(fs.Bsize), Spare(dir))

@@ -3,6 +3,7 @@ package diskspace
 import (
 	"errors"
 	"math"
+	"os"
 	"path/filepath"
 	"syscall"
 	"testing"
@@ -35,6 +36,20 @@ func TestReserve(t *testing.T) {
 		}
 		if err := m.Grow(int(size - c.want)); errors.Is(err, syscall.ENOSPC) != limited || (Spare(dir) < math.MaxInt64) != limited {
 			t.Errorf("%s: growing into the reserve: %v, with %d bytes to spare", name, err, Spare(dir))
+		}
+	}
+}
+
+func TestOnlyAUsableDirectoryHasFreeSpace(t *testing.T) {
+	t.Setenv(Env, "")
+	dir := t.TempDir()
+	if err := os.WriteFile(filepath.Join(dir, "file"), nil, 0o700); err != nil {
+		t.Fatal(err)
+	}
+	for name, want := range map[string]error{"": nil, "file": syscall.ENOTDIR, "missing": syscall.ENOENT} {
+		path := filepath.Join(dir, name)
+		if err, free := Writable(path), Free(path); !errors.Is(err, want) || (free > 0) != (want == nil) {
+			t.Errorf("%q: %v, with %d bytes free", name, err, free)
 		}
 	}
 }
