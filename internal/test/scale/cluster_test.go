@@ -49,6 +49,7 @@ func start(t *testing.T, shards int) *cluster {
 		c.must(err)
 		cfg.Store, cfg.Network = store, countedNetwork{cfg.Network, &c.connections}
 	}})
+	c.Fabric.DisableJitter()
 	c.client = c.Client()
 	return c
 }

@@ -2,4 +2,7 @@
 // control plane under virtual time. It has only tests. These give the results on the sizing page:
 //
 //	go test -v -timeout 1h -run 'TestCostOfA(Shard|Cluster)$' ./internal/test/scale -shards 100 -clusters 200
+//
+// The network has no jitter. A node publishes changes of its round-trip time to etcd, and those random events would
+// dominate the few that an idle cluster causes.
 package scale

@@ -40,6 +40,7 @@ type installation struct {
 // install must be called inside bubble.Test.
 func install(t *testing.T) *installation {
 	in := &installation{World: world.New(t, 1), t: t, ctx: t.Context(), links: fabric.New(1)}
+	in.Fabric.DisableJitter()
 	t.Cleanup(in.links.Close)
 	t.Cleanup(in.running.Wait)
 	etcd := in.Process("control", "any").Etcd

@@ -16,7 +16,7 @@ func checkTraffic(t *testing.T, phase string, small, large cost, factor float64)
 		for _, unit := range units {
 			was, is = was+small[unit], is+large[unit]
 		}
-		if t.Logf("%s, %v: from %.0f to %.0f", phase, units, was, is); is > factor*was {
+		if t.Logf("%s, %v: from %.1f to %.1f", phase, units, was, is); is > factor*was {
 			t.Errorf("%s: %v has grown more than %g times", phase, units, factor)
 		}
 	}

@@ -59,6 +59,7 @@ func (r *Rule) matches(from, to string) bool {
 type Fabric struct {
 	mu      sync.Mutex
 	rand    *rand.Rand
+	steady  bool
 	rules   []*Rule
 	changed chan struct{} // closed and replaced when a rule is removed
 
@@ -75,6 +76,13 @@ func New(seed uint64) *Fabric {
 func (f *Fabric) Close() {
 	close(f.closed)
 	f.abandoned.Wait()
+}
+
+// DisableJitter gives every later message the mean latency, for tests that count messages.
+func (f *Fabric) DisableJitter() {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.steady = true
 }
 
 // Add applies rules until remove is called. Calling remove again has no effect.
@@ -113,7 +121,10 @@ func (r Route) Reverse() Route { return Route{r.f, r.to, r.from} }
 func (r Route) Due() time.Time {
 	r.f.mu.Lock()
 	defer r.f.mu.Unlock()
-	d := minLatency + time.Duration(r.f.rand.Int64N(int64(maxLatency-minLatency)))
+	d := (minLatency + maxLatency) / 2
+	if !r.f.steady {
+		d = minLatency + time.Duration(r.f.rand.Int64N(int64(maxLatency-minLatency)))
+	}
 	for _, rule := range r.f.rules {
 		if rule.matches(r.from, r.to) {
 			d += rule.Delay
