@@ -12,6 +12,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"testing"
 	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
@@ -28,6 +29,7 @@ var (
 	// Any other object counts, including kinds that are added later.
 	routineObjects  = regexp.MustCompile(`/(segments|spills|rescue|mirror|gc|_damage|_control/state|_server/heartbeats)/|/(machines|mirrored|pair/report).json|/snapshots/auto`)
 	mirroredObjects = regexp.MustCompile(`/(snapshots|keys)/`)
+	pairLevels      = regexp.MustCompile(`/pair/levels/[^/]+/\d+$`)
 	otherRegion     = strings.NewReplacer("east/", "west/", "west/", "east/")
 
 	resourceKeys = regexp.MustCompile(`^/redoubt-control/(clusters|users|acls|parameter-groups|snapshots)/`)
@@ -42,11 +44,7 @@ func (w *world) checkRefusal(m *machine, line string, run func() result) result 
 	if r.code == 0 {
 		return r
 	}
-	after := w.storedState()
-	maps.DeleteFunc(after, func(name, _ string) bool { // a mirror may still be copying an earlier command's objects
-		return before[name] == "" && mirroredObjects.MatchString(name) && before[otherRegion.Replace(name)] != ""
-	})
-	changed := differences(before, after)
+	changed := storedDifferences(before, w.storedState())
 	if keysBefore != nil {
 		if keys := m.region.keys(); keys != nil {
 			changed = append(changed, differences(keysBefore, keys)...)
@@ -56,6 +54,36 @@ func (w *world) checkRefusal(m *machine, line string, run func() result) result 
 		w.violate(refusalCheck, "%s$ redoubt %s\n%s\nIt changed:\n%s", m.Name, line, r.out, strings.Join(changed, "\n"))
 	}
 	return r
+}
+
+// storedDifferences omits new objects that follow an earlier command in the background: a mirror's copies, and the
+// format level that each region publishes some seconds after it is paired.
+func storedDifferences(before, after state) []string {
+	after = maps.Clone(after)
+	maps.DeleteFunc(after, func(name, _ string) bool {
+		copied := mirroredObjects.MatchString(name) && before[otherRegion.Replace(name)] != ""
+		return before[name] == "" && (copied || pairLevels.MatchString(name))
+	})
+	return differences(before, after)
+}
+
+func TestRefusalCheckIgnoresOnlyBackgroundWrites(t *testing.T) {
+	const level, snapshot = "west/prod/shop/pair/levels/id/15", "/prod/shop/snapshots/a/0000.rdb"
+	for name, c := range map[string]struct {
+		before, after state
+		want          int
+	}{
+		"published level":   {state{}, state{level: "a"}, 0},
+		"overwritten level": {state{level: "a"}, state{level: "b"}, 1},
+		"deleted level":     {state{level: "a"}, state{}, 1},
+		"new pair record":   {state{}, state{"west/prod/shop/pair/2.json": "a"}, 1},
+		"mirrored snapshot": {state{"east" + snapshot: "a"}, state{"east" + snapshot: "a", "west" + snapshot: "b"}, 0},
+		"new snapshot":      {state{}, state{"west" + snapshot: "a"}, 1},
+	} {
+		if got := storedDifferences(c.before, c.after); len(got) != c.want {
+			t.Errorf("%s: got %q, want %d differences", name, got, c.want)
+		}
+	}
 }
 
 func differences(before, after state) (lines []string) {
