@@ -1,7 +1,7 @@
 // Package fabric decides when the messages between simulated hosts arrive, and whether they do. The
 // in-memory network, etcd and S3 all send through it, so one rule describes a fault for any of them.
 //
-// Every message takes a short random time. Rules add delays, hold messages back, lose them or refuse
+// By default, every message takes a short random time. Rules add delays, hold messages back, lose them or refuse
 // them. Rules are independent of each other, so faults can overlap.
 //
 // All waiting is on channels and timers, so under testing/synctest it lets virtual time advance.
