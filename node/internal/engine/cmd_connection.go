@@ -165,7 +165,9 @@ func reset(x *command.Ctx) {
 	s.e.Broker.Subscribers.UnsubscribeAll(s.subscriber())
 	s.e.Tracker.Stop(s.tracking)
 	library, version := s.libName, s.libVer // which stay what they are
-	s.state = s.e.newState()
+	if s.state = s.e.newState(); s.authenticated {
+		s.actAs(s.account)
+	}
 	s.libName, s.libVer, s.readonly = library, version, s.affinity == AnyReplica
 	s.noEvict.Store(false)
 	x.Out.Proto = s.proto

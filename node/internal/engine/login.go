@@ -70,6 +70,6 @@ func (s *Session) login(x *command.Ctx, name, password []byte) bool {
 		return false
 	}
 	us.Failures.Succeeded(attempt, now)
-	s.account, s.authenticated = us.Account(user.Name()), true
+	s.actAs(us.Account(user.Name()))
 	return true
 }

@@ -131,6 +131,7 @@ func (rs *Resumables) Resume(r *Resumable, req resume.Request) (json.RawMessage,
 		r.waited = req.Waited
 	default:
 		r.replay = slices.Clone(record.Replies[req.At.Out-record.From():])
+		r.s.admitted.Store(true) // it has written, although it may have logged out since
 		// Start refuses a tied session, so that the token's login is checked before it gets the replies.
 		if r.tied = slices.Equal(record.Session, tiedSession); !r.tied && len(record.Session) > 0 {
 			t.Session = slices.Clone(record.Session)

@@ -79,6 +79,7 @@ type Session struct {
 	wrote       uint64           // the entry of its last write, for WAIT
 	ending      sessionEnd       // see Over and Dismissed
 	noEvict     atomic.Bool      // CLIENT NO-EVICT ON
+	admitted    atomic.Bool      // see Stranger
 
 	// blocked is set while the client waits for a key; waited until its own goroutine, which
 	// alone uses it, has seen to the end of that.
@@ -143,7 +144,9 @@ const (
 // transaction. The lock is not needed.
 func (e *Engine) NewSession(id int64, p Peer, c Client) *Session {
 	now := time.Since(e.stats.Started)
-	return &Session{e: e, client: c, id: id, peer: p, created: now, lastActive: now, state: e.newState()}
+	s := &Session{e: e, client: c, id: id, peer: p, created: now, lastActive: now, state: e.newState()}
+	s.admitted.Store(s.authenticated)
+	return s
 }
 
 func (e *Engine) newState() state {
@@ -168,7 +171,18 @@ func (s *Session) Peer() Peer { return s.peer }
 
 // Authenticated tells whether the client has logged in, or need not. Its own goroutine may ask
 // without the lock.
-func (s *Session) Authenticated() bool { return s.authenticated }
+func (s *Session) Authenticated() bool { return !s.mustAuthenticate() }
+
+// Stranger reports whether the client needs a login and has never had one, so that none of its replies can hold data.
+// RESET does not make it a stranger again: the replies to its earlier writes may still wait for their commit.
+// Any goroutine may ask without the lock.
+func (s *Session) Stranger() bool { return !s.admitted.Load() && !s.e.Users.Open() }
+
+// actAs logs the session in. The caller has checked its right to the account.
+func (s *Session) actAs(account *users.Account) {
+	s.account, s.authenticated = account, true
+	s.admitted.Store(true)
+}
 
 // Over tells whether the conversation ends with the last reply. The client's own goroutine may
 // ask without the lock.

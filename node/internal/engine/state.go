@@ -267,7 +267,7 @@ func (s *Session) continueAs(st State, carrier string) error {
 	if err := s.e.LoginKey.verify(l, s.e.Level(), time.Now()); err != nil {
 		return fmt.Errorf("%w: %w", ErrLoginRefused, err)
 	}
-	s.account, s.authenticated = s.e.Users.Account(st.User), true
+	s.actAs(s.e.Users.Account(st.User))
 	return nil
 }
 

@@ -10,7 +10,7 @@ func (s *Session) Trust(actor string) error {
 	defer s.e.lock.Unlock()
 	account, err := s.e.Users.Unlisted("("+cmp.Or(actor, "import")+")", "on ~* &* +@all")
 	if err == nil {
-		s.account, s.authenticated = account, true
+		s.actAs(account)
 		s.peer.Cluster = false // whichever port it has reached, it works on the shard as a whole
 	}
 	return err

@@ -63,7 +63,6 @@ type conn struct {
 	deadline   atomic.Bool  // a read deadline may be set
 	forPrimary atomic.Bool  // the client has come to the primary, see Arrival
 	newLimits  atomic.Bool  // CONFIG SET changed the protocol's limits
-	stranger   atomic.Bool  // it has yet to authenticate
 	reading    atomic.Bool  // it waits for the client to say something
 	woken      atomic.Bool  // by MoveOn
 	parked     atomic.Bool  // it is left to the loop
@@ -222,7 +221,6 @@ func (c *conn) runBuffered() error {
 		return err
 	}
 	for {
-		c.stranger.Store(!c.session.Authenticated())
 		c.protocolErr = c.parse(c.rd, c.session, c.link())
 		c.share(c.rd)
 		if err := c.makeWay(); err != nil {

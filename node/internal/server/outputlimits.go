@@ -25,7 +25,7 @@ const (
 // outputLimit implements outputOwner.
 func (c *conn) outputLimit() OutputLimit {
 	switch {
-	case c.stranger.Load():
+	case c.session.Stranger():
 		return OutputLimit{Hard: strangersOutput}
 	case c.session.Subscribed():
 		return c.srv.cfg.outputLimit(ClassPubSub)

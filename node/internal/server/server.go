@@ -185,7 +185,6 @@ func (s *Server) welcome(nc net.Conn, a Arrival) bool {
 	}
 	c.session = s.engine.NewSession(id, peer, c)
 	c.mem.all = &s.memory
-	c.stranger.Store(!c.session.Authenticated())
 	c.out = newOutput(nc, c)
 	c.out.loop = c.loop
 	c.rd.SetAuthenticated(c.session.Authenticated())
