@@ -106,3 +106,27 @@ func TestLimitsForLoginsEndWithTheirNeed(t *testing.T) {
 		early.Expect([2]string{"RPUSH q " + beyondLoginLimit, ":1"}, [2]string{"RPOP q", "$20000"})
 	})
 }
+
+// Each of these primaries is up, so none of the connections is closed for the lack of one.
+func TestRefusedResumptionsHaveTheirOwnReason(t *testing.T) {
+	for reason, setting := range map[string]string{
+		"too_large":   `client-output-buffer-limit "normal 10000 0 0"`,
+		"link_failed": `client-output-buffer-limit "normal 20020 0 0"`, // the reply fits, but not with its token
+		"max_clients": "maxclients 1",
+	} {
+		t.Run(reason, func(t *testing.T) {
+			bubble.Test(t, func(t *testing.T) {
+				f := startForwarding(t, nil)
+				f.closeDefaultUser()
+				c := f.connectWithLogin("RPUSH q " + beyondLoginLimit)
+				operator := commandtest.Dialer{Dial: f.Admin.Network.DialContext, Lifetime: time.Hour}.Talk(t, f.other.Addr)
+				operator.Expect([2]string{"AUTH app secret", "+OK"}, [2]string{"CONFIG SET " + setting, "+OK"})
+				f.crashAfterCommit(func() { c.Send("RPOP q") })
+				time.Sleep(recoverWithin)
+				c.Gone()
+				f.expectClosed(reason, 1)
+				f.expectClosed("", 1)
+			})
+		})
+	}
+}

@@ -264,6 +264,9 @@ func (r *Resumable) MayMove() bool {
 	return r.journal.In >= r.doubt
 }
 
+// Stored is the size of the replies that Start will send. The engine's lock is not needed.
+func (r *Resumable) Stored() int64 { return int64(len(r.replay)) }
+
 // Memory is what is kept for the connection's next record. The engine's lock is not needed.
 func (r *Resumable) Memory() int64 {
 	r.mu.Lock()

@@ -64,9 +64,6 @@ type Arrival struct {
 // again and lands right.
 var errMoved = errors.New("node: this node is no longer the primary")
 
-// errNotPrimary refuses a client that another node has passed on.
-const errNotPrimary = "this node does not lead the epoch"
-
 // Serve serves a client that has reached another port of this node. One that speaks TLS comes
 // from Handshake.
 func (s *Server) Serve(nc net.Conn, a Arrival) {
@@ -248,7 +245,7 @@ func (c *conn) judgePassed(p channel.Passed) (refused string) {
 		return ""
 	}
 	if c.srv.nodes.Begin(p.Epoch); !c.srv.nodes.Leads(p.Epoch) || c.srv.Moving() {
-		return errNotPrimary
+		return channel.ErrNotPrimary.Error()
 	}
 	return ""
 }

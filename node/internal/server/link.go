@@ -61,6 +61,10 @@ func (c *conn) serveResumable(p channel.Passed) error {
 			err = errors.Join(err, all.RefuseSession(&l.resumable))
 		}
 	}
+	if limit := c.outputLimit().Hard; err == nil && limit > 0 && l.resumable.Stored() > limit {
+		// Sending them would cut the link without a reason, and the relay would try again.
+		err = errors.Join(errOutputLimit, engine.Refusal(resume.TooLarge))
+	}
 	if err == nil {
 		l.received, err = all.Start(&l.resumable)
 	}

@@ -25,7 +25,7 @@ const lastWords = time.Second
 func (c *conn) beTold(t *tlsConn, p channel.Passed) error {
 	epoch, refused := p.Messages, ""
 	if c.srv.nodes.Begin(epoch); !c.srv.nodes.Leads(epoch) {
-		refused = errNotPrimary
+		refused = channel.ErrNotPrimary.Error()
 	}
 	if err := errors.Join(channel.Answer(t, refused), t.SetDeadline(time.Time{})); err != nil {
 		return err

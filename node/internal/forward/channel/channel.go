@@ -225,6 +225,9 @@ const NoTerm = -1
 // more.
 var ErrRefused = errors.New("channel: refused")
 
+// ErrNotPrimary refuses a request that was meant for the primary.
+var ErrNotPrimary = errors.New("this node does not lead the epoch")
+
 // ErrRevoked refuses a stream of a shared link that would not pass its handshake now.
 var ErrRevoked = errors.New("the link's key or certificate is no longer accepted")
 
@@ -267,6 +270,8 @@ func Negotiate(nc net.Conn, p Passed) (Mode, error) {
 		return Resumable, nil
 	case answer == answerShared && p.Shared:
 		return Shared, nil
+	case answer == ErrNotPrimary.Error():
+		return Plain, fmt.Errorf("%w: %w", ErrRefused, ErrNotPrimary)
 	case answer == ErrRevoked.Error():
 		return Plain, fmt.Errorf("%w: %w", ErrRefused, ErrRevoked)
 	case answer == ErrFull.Error(), answer == "-ERR "+ErrFull.Error()+"\r": // a sidecar is refused like a client

@@ -72,8 +72,8 @@ func (r *Relay) reachUnlessGone(c *Client) (dialed, error) {
 		link.up.Close()
 		r.leave(link.to)
 	}
-	if r.cfg.Resumptions != nil && len(c.Early) > 0 && r.ctx.Err() == nil {
-		r.cfg.Resumptions.closed.WithLabelValues(string(resume.ClientGone)).Inc()
+	if len(c.Early) > 0 {
+		r.countClose(resume.ClientGone)
 	}
 	return dialed{}, errClientGone
 }

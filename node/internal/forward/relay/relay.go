@@ -115,6 +115,7 @@ type Relay struct {
 
 	turns    chan struct{} // see reachInTurn
 	advanced progress      // of those turns
+	refusal  lastRefusal
 
 	mu        sync.Mutex
 	conns     map[net.Conn]struct{} // nil: closed
@@ -258,6 +259,9 @@ func (r *Relay) converse(c *Client) (err error) {
 		if err != nil {
 			switch {
 			case c.State != nil: // it would take an error for a reply
+				if !errors.Is(err, errClientGone) {
+					r.countClose(closeReason(err, false))
+				}
 			case errors.Is(err, channel.ErrFull):
 				turnAway(c.Conn, channel.ErrFull.Error())
 			case !c.TLS:
@@ -332,6 +336,7 @@ func (r *Relay) dialUntilTaken(ctx context.Context, find func(context.Context) (
 			return link, nil
 		}
 		r.leave(to)
+		r.refusal.note(err)
 		if errors.Is(err, channel.ErrFull) && c.State == nil && resuming == nil {
 			if full++; t.Epoch > 0 || full == maxFullNodes {
 				return dialed{}, err

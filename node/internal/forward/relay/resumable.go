@@ -71,9 +71,7 @@ func (r *Relay) carry(c *Client, v *conversation, first dialed) error {
 	if why == "" {
 		return s.client.release(c)
 	}
-	if why != resume.Ended && r.ctx.Err() == nil {
-		r.cfg.Resumptions.closed.WithLabelValues(string(why)).Inc()
-	}
+	r.countClose(why)
 	r.hangUp(c, v, func() {
 		if s.reading != nil {
 			<-s.reading
@@ -153,6 +151,7 @@ func (s *resumable) replace(broken *leg, worked bool) (dialed, resume.Reason) {
 
 	var link dialed
 	var err error
+	brokeAt := time.Now()
 	if !worked {
 		ctx, cancel := context.WithDeadline(s.ctx, s.c.outage.Add(Patience))
 		err = awaitRetry(ctx, broken.to.Target, time.Since(s.c.outage))
@@ -168,7 +167,7 @@ func (s *resumable) replace(broken *leg, worked bool) (dialed, resume.Reason) {
 	case err != nil && s.ctx.Err() != nil:
 		return dialed{}, resume.ClientGone
 	case err != nil:
-		return dialed{}, resume.NoPrimary
+		return dialed{}, closeReason(err, !worked && time.Since(brokeAt) < evidenceFor)
 	case !unused && !link.resumable:
 		link.up.Close()
 		s.r.leave(link.to)

@@ -41,13 +41,14 @@ func (r *Relay) reachInTurn(ctx context.Context, since time.Time, find func(cont
 	ctx, cancel := context.WithDeadline(ctx, since.Add(Patience))
 	defer cancel()
 	if err := ctx.Err(); err != nil {
-		return dialed{}, err
+		return dialed{}, r.refusal.explain(err)
 	}
 	link, err := r.reach(ctx, find, c, resuming)
-	if err == nil {
-		r.advanced.note()
+	if err != nil {
+		return dialed{}, r.refusal.explain(err)
 	}
-	return link, err
+	r.advanced.note()
+	return link, nil
 }
 
 // reachNext is reach for a client that is new or has moved. A new one, which a node may refuse for good, takes no turn.

@@ -17,11 +17,21 @@ const (
 	Unlogged     Reason = "unlogged"      // a command whose effect is not logged may have run
 	ReplyChanged Reason = "reply_changed" // the client has part of a reply that is now different
 	ClientGone   Reason = "client_gone"   // the client did not wait
-	NoPrimary    Reason = "no_primary"    // no primary took it in time
+	NoPrimary    Reason = "no_primary"    // no primary could be reached in time
 	Protocol     Reason = "protocol"      // the node sent something that this version does not understand
+)
+
+// The failures that only a relay finds. No frame carries them, because older relays do not know them.
+const (
+	MaxClients Reason = "max_clients" // the primary had reached maxclients
+	Refused    Reason = "refused"     // the primary did not accept the relay or the client's address
+	LinkFailed Reason = "link_failed" // a primary took it, but each link broke before it had made progress
 )
 
 // Failures lists every Reason but Ended.
 func Failures() []Reason {
-	return []Reason{SessionState, OldFormat, TooLarge, Expired, Recovered, Denied, Unlogged, ReplyChanged, ClientGone, NoPrimary, Protocol}
+	return []Reason{
+		SessionState, OldFormat, TooLarge, Expired, Recovered, Denied, Unlogged, ReplyChanged, ClientGone, NoPrimary, Protocol,
+		MaxClients, Refused, LinkFailed,
+	}
 }
