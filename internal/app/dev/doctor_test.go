@@ -1,4 +1,4 @@
-package doctor_test
+package dev
 
 import (
 	"context"
@@ -14,17 +14,16 @@ import (
 
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/app/admin"
-	"github.com/redoubtdb/redoubt/internal/app/dev"
 	"github.com/redoubtdb/redoubt/internal/app/doctor"
 	"github.com/redoubtdb/redoubt/internal/storage/clusterlog"
 	"github.com/redoubtdb/redoubt/s3segments"
 )
 
-// Examine needs only clients: no logger, keys or callbacks other than DialNode. When one
+// doctor.Examine needs only clients: no logger, keys or callbacks other than DialNode. When one
 // component is unavailable, it still checks the others.
-func TestExamine(t *testing.T) {
+func TestDoctorExamines(t *testing.T) {
 	dir := t.TempDir()
-	d, err := dev.Start(t.Context(), dev.Config{Dir: dir, LeaseTTL: time.Minute})
+	d, err := Start(t.Context(), Config{Dir: dir, LeaseTTL: time.Minute})
 	if err != nil {
 		t.Fatal(err)
 	}
