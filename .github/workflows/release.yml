@@ -15,19 +15,17 @@ jobs:
       - uses: actions/checkout@v5
         with:
           persist-credentials: false
+      - id: go
+        run: sed -nE 's/^go ([0-9]+\.[0-9]+).*/series=\1/p' go.mod >>"$GITHUB_OUTPUT"
       - uses: actions/setup-go@v6
         with:
-          go-version-file: go.mod
+          go-version: ${{ steps.go.outputs.series }}
+          check-latest: true # go.mod names the oldest patch, and a release needs the latest security fixes
           cache: false # a release is built from source alone
       - run: make dist
         env:
           VERSION: ${{ github.ref_name }}
-      - name: Archive the directories, because release assets are files
-        working-directory: dist
-        run: |
-          for dir in */; do
-            tar --create --gzip --remove-files --file "${dir%/}.tar.gz" "$dir"
-          done
+          FLAT: 1 # release assets are files
       - run: gh release create "$GITHUB_REF_NAME" --draft --verify-tag --generate-notes dist/*
         env:
           GH_TOKEN: ${{ github.token }}

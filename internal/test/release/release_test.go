@@ -84,6 +84,20 @@ func packProgram(t *testing.T, r release, parts, program string) {
 	run(t, "env", "LEVEL=0", "PARTS="+parts, script(t, "pack"), r.version, r.dir, dir)
 }
 
+// The release workflow uploads only files, and SHA256SUMS must describe those.
+func TestFlatReleaseMatchesItsChecksums(t *testing.T) {
+	testenv.Tool(t, "pigz")
+	r, dir := release{filepath.Join(t.TempDir(), "dist"), "1.10.0"}, filepath.Join(t.TempDir(), platform)
+	write(t, filepath.Join(dir, "terraform-provider-redoubt"), "a provider\n")
+	check(t, os.Symlink(testenv.Redoubt(t), filepath.Join(dir, "redoubt")))
+	run(t, "env", "FLAT=1", "PARTS=provider sums", script(t, "pack"), r.version, r.dir, dir)
+	checksums(t, r)
+	if left := run(t, "find", r.dir, "-mindepth", "1", "-type", "d"); left != "" {
+		t.Errorf("the release has directories:\n%s", left)
+	}
+	contains(t, run(t, "tar", "--list", "--file", filepath.Join(r.dir, "terraform.tar.gz")), "terraform/terraform.local/", "terraform-provider-redoubt_v1.10.0")
+}
+
 func checksums(t *testing.T, r release) {
 	checked := run(t, "env", "--chdir", r.dir, "LC_ALL=C", "sha256sum", "--check", "SHA256SUMS")
 	check(t, fs.WalkDir(os.DirFS(r.dir), ".", func(path string, d fs.DirEntry, err error) error {
