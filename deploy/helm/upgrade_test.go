@@ -10,11 +10,11 @@ import (
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 )
 
-// The chart's pods go from the previous image to this one, back, and forward again, and `kubectl exec` finalizes.
+// The chart's pods go from an image with a lower level to this one, back, and forward again, and `kubectl exec` finalizes.
 func TestImageIsRolledBackAndFinalized(t *testing.T) {
 	testenv.Exhaustive(t)
 	t.Parallel()
-	s3, previous := stores.StartVersityGW(t), testenv.Previous(t)
+	s3, previous := stores.StartVersityGW(t), testenv.BeforeFinalization(t)
 	h := newHost(t, render(t, valuesFor(s3), "--set=nodes=2"))
 	h.addSecret("s3", s3.Env()...)
 	h.image = previous

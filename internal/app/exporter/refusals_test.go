@@ -14,7 +14,7 @@ func TestMissingOrOldClusterIsRefusedAtTheStart(t *testing.T) {
 	testenv.Exhaustive(t)
 	s := startSource(t, 0)
 	s.says(3, "export --status", s.Name)
-	s.AddNode(cluster.NodeOptions{Program: testenv.Previous(t)})
+	s.AddNode(cluster.NodeOptions{Program: testenv.BeforeFinalization(t)})
 	s.says(1, "export --listen "+s.addr(0), "upgrade the cluster first")
 }
 

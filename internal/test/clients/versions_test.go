@@ -40,10 +40,19 @@ func TestRelayAndNodesOfDifferentVersions(t *testing.T) {
 	}
 }
 
-// The previous release resumes connections too. Its relays carry tracking, and its nodes close such a connection.
 func TestResumptionWithThePreviousRelease(t *testing.T) {
 	testenv.Exhaustive(t)
-	old, current := testenv.Previous(t), testenv.Redoubt(t)
+	resumeAcrossVersions(t, testenv.Previous(t), true)
+}
+
+// This release resumes connections too. Its relays carry tracking, and its nodes close such a connection.
+func TestResumptionWithAReleaseThatDropsTracking(t *testing.T) {
+	testenv.Exhaustive(t)
+	resumeAcrossVersions(t, testenv.BeforeFinalization(t), false)
+}
+
+func resumeAcrossVersions(t *testing.T, old string, oldKeeps bool) {
+	current := testenv.Redoubt(t)
 	for name, relay := range map[string]string{"old relay": old, "new relay": current} {
 		t.Run(name, func(t *testing.T) {
 			c := startClusterOf(t, cluster.NodeOptions{Program: old, Lease: time.Hour})
@@ -77,7 +86,7 @@ func TestResumptionWithThePreviousRelease(t *testing.T) {
 				fail  func(*cluster.Node)
 				to    *cluster.Node
 				keeps bool
-			}{{planned, a, true}, {crash, b, true}, {planned, a, true}, {crash, older, false}, {crash, a, false}, {planned, older, false}} {
+			}{{planned, a, true}, {crash, b, true}, {planned, a, true}, {crash, older, oldKeeps}, {crash, a, oldKeeps}, {planned, older, oldKeeps}} {
 				before := reader.dials.Load()
 				step.fail(step.to)
 				c.restore(&balancer{})

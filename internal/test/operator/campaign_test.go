@@ -77,7 +77,7 @@ func TestChecksFindKnownFaults(t *testing.T) {
 		"clean-up":        backupsCheck, // direct commands delete the control plane's backups
 	} {
 		t.Run(name, func(t *testing.T) {
-			if !isolate(t, testenv.Previous) {
+			if !isolate(t, testenv.BeforeFinalization) {
 				return
 			}
 			w := newWorld(t, *programFlag, 1)

@@ -66,7 +66,7 @@ func (m *machine) shop() (status spec.ClusterStatus) {
 	return status
 }
 
-// hasDefaults checks the defaults of the installation and of its cluster. Version 0 is that of the previous release.
+// hasDefaults checks the defaults of the installation and of its cluster. Version 0 is that of releases up to level 11.
 func (m *machine) hasDefaults(version int) {
 	m.t.Helper()
 	var r wire.Resource[spec.Cluster]

@@ -27,9 +27,25 @@ import (
 // control planes, agents and nodes run different versions. After a snapshot and a cold start, one command takes the
 // cluster back, which stops the rollout.
 func TestRollingUpgradeFromPrevious(t *testing.T) {
+	upgradeAndRollBack(t, release{program: testenv.Previous(t), level: 15, defaults: spec.DefaultsV2})
+}
+
+// The cluster keeps an older release's level and defaults, so it can return to that release too.
+func TestRollingUpgradeHoldsTheLevel(t *testing.T) {
+	testenv.Exhaustive(t)
+	upgradeAndRollBack(t, release{program: testenv.BeforeFinalization(t), level: level.Automatic})
+}
+
+// A release is an earlier program, with the format level and the version of the defaults that its clusters get.
+type release struct {
+	program         string
+	level, defaults int
+}
+
+func upgradeAndRollBack(t *testing.T, from release) {
 	step := steps(t)
 	const version = "v1.10.0" // both builds are "devel", and only a new version upgrades a cluster
-	s3, previous, current := stores.StartVersityGW(t), testenv.Previous(t), testenv.RedoubtOfVersion(t, t.TempDir(), version)
+	s3, previous, current := stores.StartVersityGW(t), from.program, testenv.RedoubtOfVersion(t, t.TempDir(), version)
 	agentConfig, nodeConfig := filepath.Join(t.TempDir(), "agent.yaml"), filepath.Join(t.TempDir(), "node.yaml")
 	must(t, errors.Join(
 		os.WriteFile(agentConfig, fmt.Appendln(nil, "node-config:", nodeConfig), 0o600),
@@ -43,6 +59,7 @@ func TestRollingUpgradeFromPrevious(t *testing.T) {
 	voters := []string{"a voter ready", "b voter ready", "c voter ready"}
 	a.AwaitServers("Redundant", voters...)
 	w := startWriter(a, a.createShop())
+	w.level = from.level
 	old := a.shop().EngineVersion
 
 	for _, m := range []*machine{a, b, c} {
@@ -59,15 +76,23 @@ func TestRollingUpgradeFromPrevious(t *testing.T) {
 	a.AwaitOutput("cluster show shop", "pinned")
 	must(t, w.nodesRun(w.discover(a), old, previous))
 
-	step("without its pin, the cluster follows, and its level is held")
+	step("without its pin, the cluster follows, and keeps its level")
 	a.Run(0, "cluster", "update", "shop", "--upgrade-policy", "automatic")
-	held := fmt.Sprintf("level %d waits for `redoubt upgrade finalize`, or until", level.Newest)
 	w.awaitNodes(a, version, current)
-	a.AwaitOutput("status --cluster shop", held)
-	a.hasDefaults(0)
-	a.AwaitOutput("doctor", "cluster update shop --defaults-version 2", "--encrypt-snapshots")
-	contains(t, a.Run(1, "server", "rotate", "master-key", "--out", filepath.Join(t.TempDir(), "key")), "redoubt upgrade finalize")
-	contains(t, a.Run(0, "upgrade", "finalize", "--cluster", "shop", "--after", "30d"), held)
+	a.hasDefaults(from.defaults)
+	if from.defaults < spec.DefaultsV2 {
+		a.AwaitOutput("doctor", "cluster update shop --defaults-version 2", "--encrypt-snapshots")
+	}
+	shown := []string{"possible, to " + old}
+	if from.level < level.Newest {
+		held := fmt.Sprintf("level %d waits for `redoubt upgrade finalize`, or until", level.Newest)
+		a.AwaitOutput("status --cluster shop", held)
+		contains(t, a.Run(0, "upgrade", "finalize", "--cluster", "shop", "--after", "30d"), held)
+		shown = append(shown, held)
+	}
+	if from.level == level.Automatic { // its nodes read only one master key
+		contains(t, a.Run(1, "server", "rotate", "master-key", "--out", filepath.Join(t.TempDir(), "key")), "redoubt upgrade finalize")
+	}
 
 	step("a snapshot, and a cold start with any settings that the previous release lacks")
 	a.Run(0, "cluster", "snapshot", "create", "upgraded", "--cluster-name", "shop", "--wait")
@@ -84,7 +109,7 @@ func TestRollingUpgradeFromPrevious(t *testing.T) {
 	}
 	a.AwaitServers("Redundant", voters...)
 	w.awaitNodes(a, version, current)
-	a.AwaitOutput("cluster show shop", held, "possible, to "+old)
+	a.AwaitOutput("cluster show shop", shown...)
 
 	step("the cluster is rolled back")
 	contains(t, a.Run(0, "upgrade", "rollback", "--cluster", "shop", "--wait"), "was rolled back")
@@ -109,9 +134,10 @@ func newSettings(t *testing.T, program string) (lines string) {
 
 // writer adds consecutive numbers to a set, each once. After an error it tries the next node.
 type writer struct {
-	t    *testing.T
-	app  *application
-	stop func()
+	t     *testing.T
+	app   *application
+	stop  func()
+	level int // at which nodesRun expects the nodes
 
 	mu      sync.Mutex
 	nodes   []spec.NodeStatus
@@ -216,8 +242,8 @@ func (w *writer) nodesRun(status spec.ClusterStatus, version, program string) er
 		if got, err := os.ReadFile(path); err != nil || !bytes.Equal(got, want) {
 			return fmt.Errorf("node %s runs %s, which is not a copy of %s (%v)", n.Name, path, program, err)
 		}
-		if info.Item("Server", "redoubt_version") != version || info.Item("Redoubt", "level") != fmt.Sprint(level.Automatic) {
-			return fmt.Errorf("node %s is not version %s at level %d: %v", n.Name, version, level.Automatic, info.Val())
+		if info.Item("Server", "redoubt_version") != version || info.Item("Redoubt", "level") != fmt.Sprint(w.level) {
+			return fmt.Errorf("node %s is not version %s at level %d: %v", n.Name, version, w.level, info.Val())
 		}
 	}
 	return nil

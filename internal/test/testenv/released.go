@@ -12,14 +12,15 @@ import (
 const releasedCommit = "76ae56a89769341c0e294e1b5b816d9a66a06711"
 
 const (
-	beforeResumptionCommit = "fe63f3abaacdf6a5596ea9445c920425b88fed93"
-	previousCommit         = "ae83fa82d48baffec9780383563e8d0b40b1331c"
+	beforeResumptionCommit   = "fe63f3abaacdf6a5596ea9445c920425b88fed93"
+	beforeFinalizationCommit = "ae83fa82d48baffec9780383563e8d0b40b1331c"
+	previousCommit           = "f1b846c6602f9e31e0b6efab11aa9144754c5f6d"
 )
 
 // releasesDir keeps the programs of earlier releases, relative to the module.
 const releasesDir = ".tools/released"
 
-// BuildReleases builds the programs that Released, BeforeResumption and Previous return in this tier.
+// BuildReleases builds the programs of the earlier releases that tests start in this tier.
 func BuildReleases() error {
 	root, err := FindRoot()
 	if err != nil {
@@ -27,7 +28,7 @@ func BuildReleases() error {
 	}
 	commits := []string{releasedCommit, previousCommit}
 	if os.Getenv(TierVar) != CITier {
-		commits = append(commits, beforeResumptionCommit)
+		commits = append(commits, beforeResumptionCommit, beforeFinalizationCommit)
 	}
 	for _, commit := range commits {
 		if _, err := buildCommit(root, filepath.Join(root, releasesDir), commit); err != nil {
@@ -52,7 +53,16 @@ func BeforeResumption(t TB) string {
 	return programOf(t, beforeResumptionCommit)
 }
 
-// Previous is Released for the latest release.
+// BeforeFinalization is Released for the release at level 11, from which an upgrade has to be finalized.
+// It makes the test Exhaustive.
+func BeforeFinalization(t TB) string {
+	t.Helper()
+	Exhaustive(t)
+	return programOf(t, beforeFinalizationCommit)
+}
+
+// Previous is Released for the latest release. It changes with every release, so a test must not rely on its faults,
+// its format level or a feature that it lacks.
 func Previous(t TB) string {
 	t.Helper()
 	return programOf(t, previousCommit)
