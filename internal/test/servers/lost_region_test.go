@@ -69,10 +69,28 @@ func (r *kmsRegions) loseEast(t *testing.T) {
 	})
 }
 
+func (r *kmsRegions) rebuildInWest() {
+	west := r.west
+	west.Start(west.InitArgs(r.westS3, "--rebuild", "--encryption-key", r.westKey)...).AwaitReady()
+	west.says(0, "recover --all --yes --allow-data-loss", "recovered from a mirror")
+	r.app.write(west)
+	west.AwaitOutput("cluster ls", "shop available")
+}
+
 func (r *kmsRegions) restartWest() {
 	r.west.PowerOff()
 	r.west.Start().AwaitReady()
 	r.app.write(r.west)
+}
+
+// The machine, the bucket and the KMS of a region are lost. The application keeps its data, its login and its CA.
+func TestLostRegionIsRebuiltFromItsMirror(t *testing.T) {
+	step, r := steps(t), startKMSRegions(t)
+	r.awaitMirror(t)
+	r.loseEast(t)
+
+	step("the rebuild")
+	r.rebuildInWest()
 }
 
 func TestRebuildFromAMirrorWithoutTheFirstKMS(t *testing.T) {
@@ -92,11 +110,8 @@ func TestRebuildFromAMirrorWithoutTheFirstKMS(t *testing.T) {
 
 	step("the rebuild keeps the data, the login and the CAs")
 	west.refuses("not this installation's master key", west.InitArgs(r.westS3, "--rebuild", "--encryption-key", r.kms.NewMultiRegionKey("us-west-2")[0])...)
-	west.Start(west.InitArgs(r.westS3, "--rebuild", "--encryption-key", r.westKey)...).AwaitReady()
+	r.rebuildInWest()
 	contains(t, west.read(home.CA), ca)
-	west.says(0, "recover --all --yes --allow-data-loss", "recovered from a mirror")
-	r.app.write(west)
-	west.AwaitOutput("cluster ls", "shop available")
 
 	step("restarts and snapshots need only this region")
 	r.restartWest()

@@ -17,7 +17,6 @@ import (
 )
 
 func TestRepairOnAServer(t *testing.T) {
-	testenv.Exhaustive(t)
 	step := steps(t)
 	s3, program := stores.StartVersityGW(t), testenv.Redoubt(t)
 	a, b := newMachine(t, "a", program), newMachine(t, "b", program)

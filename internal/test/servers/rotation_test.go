@@ -94,6 +94,25 @@ func (m *machine) rotateCAs() string {
 	return m.read(home.CA)
 }
 
+// rotateTokens checks that another machine's former token is refused.
+func (m *machine) rotateTokens(other *machine) {
+	m.t.Helper()
+	former := tempFile(m.t, other.read(home.Token))
+	m.Run(0, "server", "rotate", "tokens")
+	contains(m.t, m.Run(1, "cluster", "ls", "--api", m.State().APIURL(), "--api-ca", m.Dir.Path(home.CA), "--token-file", former), "token")
+}
+
+// decryptsWithTheNewKey checks the snapshots from before and after a rotation of the master key.
+func (m *machine) decryptsWithTheNewKey(before, after, oldKey, newKey string) {
+	m.t.Helper()
+	decrypt := func(code int, file, key string) string {
+		return m.Run(code, "snapshot", "decrypt", file, "--encryption-key", key, "--out", filepath.Join(m.t.TempDir(), "dump.rdb"))
+	}
+	decrypt(0, before, newKey)
+	decrypt(0, after, newKey)
+	contains(m.t, decrypt(2, after, oldKey), "key is missing")
+}
+
 // stageKey returns the file of a new master key.
 func (m *machine) stageKey() string {
 	m.t.Helper()
@@ -107,6 +126,31 @@ func (m *machine) snapshotFile(s3 *stores.S3, name string) string {
 	m.t.Helper()
 	m.Run(0, "cluster", "snapshot", "create", name, "--cluster-name", "shop", "--wait")
 	return s3.ObjectPath("prod/shop/snapshots/" + name + "/0000.rdb")
+}
+
+// Every secret of two machines is replaced. TestRotation adds lost machines and a rebuild.
+func TestEverySecretIsRotated(t *testing.T) {
+	step := steps(t)
+	s3, program := stores.StartVersityGW(t), testenv.Redoubt(t)
+	a, b := newMachine(t, "a", program), newMachine(t, "b", program)
+	oldKey := "file:" + tempFile(t, strings.Repeat("12", 32))
+	a.Start(a.InitArgs(s3, "--encryption-key", oldKey)...).AwaitReady()
+	b.Start(a.JoinArgs()...).AwaitReady()
+	app := a.createShop("--node-memory", "256MiB")
+	app.write(a)
+	before := a.snapshotFile(s3, "before")
+
+	step("the access keys, the CAs and the tokens")
+	b.replaceAccessKeys(s3)
+	a.rotateCAs()
+	b.rotateTokens(a)
+	app.write(b)
+
+	step("the master key")
+	newKey := b.stageKey()
+	b.Run(0, "server", "rotate", "master-key", "--confirm", newKey)
+	app.write(a)
+	a.decryptsWithTheNewKey(before, a.snapshotFile(s3, "after"), oldKey, "file:"+newKey)
 }
 
 func TestRotation(t *testing.T) {
@@ -155,9 +199,8 @@ func TestRotation(t *testing.T) {
 	contains(t, b.Run(1, "server", "rotate", "ca"), "d does not answer")
 	b.Run(0, "server", "remove", "d")
 	contains(t, b.Run(1, "server", "rotate", "master-key", "--out", filepath.Join(t.TempDir(), "key")), "rotate ca")
-	ca, token := b.rotateCAs(), tempFile(t, a.read(home.Token))
-	b.Run(0, "server", "rotate", "tokens")
-	contains(t, b.Run(1, "cluster", "ls", "--api", b.State().APIURL(), "--api-ca", b.Dir.Path(home.CA), "--token-file", token), "token")
+	ca := b.rotateCAs()
+	b.rotateTokens(a)
 	app.write(b)
 	d.Start().AwaitOutput("server ls", "the CAs were rotated")
 	d.PowerOff()
@@ -167,13 +210,7 @@ func TestRotation(t *testing.T) {
 	contains(t, c.Run(1, "server", "rotate", "master-key", "--confirm", oldKey), "the new master key is")
 	c.Run(0, "server", "rotate", "master-key", "--confirm", newKey)
 	app.write(a)
-	after := a.snapshotFile(s3, "after")
-	decrypt := func(code int, file, key string) string {
-		return b.Run(code, "snapshot", "decrypt", file, "--encryption-key", key, "--out", filepath.Join(t.TempDir(), "dump.rdb"))
-	}
-	decrypt(0, before, "file:"+newKey)
-	decrypt(0, after, "file:"+newKey)
-	contains(t, decrypt(2, after, oldKey), "key is missing")
+	b.decryptsWithTheNewKey(before, a.snapshotFile(s3, "after"), oldKey, "file:"+newKey)
 
 	step("a rebuild needs the new key, and nothing else")
 	b.AwaitOutput("wal ls --cluster shop --json", `"head": \{[^}]*"entries": 0`)
