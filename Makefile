@@ -1,6 +1,6 @@
 # Everything a contributor runs; `make` alone lists it.
 .DEFAULT_GOAL := help
-.PHONY: help tools build check vulncheck test ci test-all quick soak operator migration faults crashes failover hostile compat frameworks fuzz bench kube aws stores dist test-dist test-hosts walk clean
+.PHONY: help tools build check vulncheck test ci test-all test-changed thresholds quick soak operator migration faults crashes failover hostile compat frameworks fuzz bench kube aws stores dist test-dist test-hosts walk clean
 
 # Options of the targets below.
 N ?= $(if $(filter compat,$(MAKECMDGOALS)),1000,200)
@@ -13,11 +13,11 @@ flag = $(if $($(2)),-$(1) $($(2)))
 
 # These build as a release does; internal/base/timerslack works only without cgo. As a prerequisite of ci or test-all,
 # test inherits the settings, so that nothing is compiled twice and the build cache serves every clone.
-build ci test-all bench faults crashes failover soak operator migration aws stores test-dist: export CGO_ENABLED = 0
-build ci test-all bench faults crashes failover soak operator migration aws stores test-dist: export GOFLAGS += -trimpath
+build ci test-all test-changed thresholds bench faults crashes failover soak operator migration aws stores test-dist: export CGO_ENABLED = 0
+build ci test-all test-changed thresholds bench faults crashes failover soak operator migration aws stores test-dist: export GOFLAGS += -trimpath
 
 help: ## this list
-	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-10s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
+	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-12s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
 
 tools: ## install what make test-all needs (Debian packages, etcd, versitygw, linters, Terraform, Helm, other Redis versions)
 	@scripts/bootstrap
@@ -40,6 +40,9 @@ ci: test ## make test, then linters, the race detector, broken variants, Terrafo
 
 test-all: test ## make ci with every version, round and fault campaign
 	@scripts/test all
+
+test-changed: ## the long tests of the features that a change touches (BASE=main; ARGS=-n lists them)
+	@scripts/test changed $(call flag,base,BASE) $(ARGS)
 
 quick: ## the tests that start no other program
 	@scripts/test quick
@@ -81,8 +84,12 @@ frameworks: tools ## the own tests of asynq beside redis-server, in about seven 
 fuzz: ## every fuzz target for TIME each (TIME=30s)
 	@scripts/fuzz $(TIME)
 
-bench: tools build ## write latency across zones, and throughput against Redis and Valkey (ARGS="-ops zones"; go run ./bench -h)
+bench: tools build ## write latency across zones, and throughput against Redis and Valkey (ARGS="-ops zones"; go run ./bench -h); without ARGS, also make thresholds
 	@go run ./bench $(ARGS)
+	@$(if $(ARGS),,scripts/test thresholds >&2)
+
+thresholds: ## check the thresholds on measured memory, CPU time and traffic; needs an idle machine
+	@scripts/test thresholds
 
 kube: ## as root: install, break, upgrade and reshard the Helm chart under three kubelets, with writers (STEPS=regexp)
 	@scripts/kube

@@ -38,7 +38,7 @@ func TestChurn(t *testing.T) {
 }
 
 func TestNodeStaysWithinTheSizingRule(t *testing.T) {
-	testenv.Exhaustive(t)
+	testenv.Measurement(t)
 	const allowed = 529
 	for _, kind := range []string{"fields", "large hashes"} {
 		t.Run(kind, func(t *testing.T) {
@@ -56,7 +56,7 @@ func TestNodeStaysWithinTheSizingRule(t *testing.T) {
 }
 
 func TestJobHashesTakeLittleMoreThanInRedis(t *testing.T) {
-	testenv.Exhaustive(t)
+	testenv.Measurement(t)
 	report := reportOf(t, "-collections", "job", "-node-flags", "--lease-ttl=30s")
 	row := regexp.MustCompile(`\| 200000 × 1 (?:\| [1-9]\d* ){3}\| ([\d.]+) `).FindStringSubmatch(report)
 	if row == nil {

@@ -156,7 +156,7 @@ func TestMatchIsBounded(t *testing.T) {
 				t.Errorf("%s: matched", name)
 			}
 		}
-		if d := processorTime() - start; d > time.Second {
+		if d := processorTime() - start; testenv.Measuring() && d > time.Second {
 			t.Errorf("%s: took %v of processor time", name, d)
 		}
 	}

@@ -87,7 +87,7 @@ func TestDamagedSnappy(t *testing.T) {
 
 // Whoever stops the world does not wait for the end of a copy.
 func TestCopyIsInterrupted(t *testing.T) {
-	testenv.Exhaustive(t) // the count depends on the kernel's scheduler
+	testenv.Measurement(t) // the count depends on the kernel's scheduler
 	dst, src := make([]byte, 256*From), make([]byte, 256*From)
 	most := 0
 	for try := 0; try < 10 && most < 8; try++ {

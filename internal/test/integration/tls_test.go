@@ -223,7 +223,7 @@ func TestTLSManyIdleConnections(t *testing.T) {
 		t.Fatalf("CLIENT LIST: %.500s", line)
 	}
 	t.Logf("%d idle connections over TLS take %d bytes each, CLIENT LIST says %s", n, each, m[1])
-	if each > 64<<10 {
+	if testenv.Measuring() && each > 64<<10 {
 		t.Errorf("%d bytes for an idle connection", each)
 	}
 }

@@ -178,9 +178,12 @@ func compareInstallations(t *testing.T, few, many int) {
 	}
 }
 
-func TestCostOfAClusterDoesNotGrow(t *testing.T) { compareInstallations(t, 3, 20) }
+func TestCostOfAClusterDoesNotGrow(t *testing.T) {
+	testenv.Measurement(t)
+	compareInstallations(t, 3, 20)
+}
 
 func TestCostOfACluster(t *testing.T) {
-	testenv.Exhaustive(t)
+	testenv.Measurement(t)
 	compareInstallations(t, 10, *clustersFlag)
 }

@@ -63,7 +63,7 @@ func liveHeap() float64 {
 }
 
 func TestCostOfAShardDoesNotGrow(t *testing.T) {
-	testenv.Exhaustive(t)
+	testenv.Measurement(t)
 	const few, many = 3, 10
 	const tolerance = 1.25 // for the phases of timers, and for longer names
 	a, b := run(t, few), run(t, many)
@@ -82,7 +82,7 @@ func TestCostOfAShardDoesNotGrow(t *testing.T) {
 }
 
 func TestCostOfAShard(t *testing.T) {
-	testenv.Exhaustive(t)
+	testenv.Measurement(t)
 	c := run(t, *shardsFlag)
 	table := fmt.Sprintf("%-16s %12s %12s\n", "per shard", "idle", "busy")
 	for _, unit := range slices.Sorted(maps.Keys(c.idle)) {

@@ -11,6 +11,15 @@ import (
 	"strings"
 )
 
+// An event is a line of go test -json.
+type event struct {
+	Action, Package, Test, Output string
+	Elapsed                       float64
+}
+
+// ends reports whether the event is the result of a test or a package.
+func (e event) ends() bool { return e.Action == "pass" || e.Action == "fail" || e.Action == "skip" }
+
 // An outcome is what one run of go test -json reported.
 type outcome struct {
 	ended  map[string]testResult // the top-level tests
@@ -43,10 +52,7 @@ func readEvents(r io.Reader) outcome {
 	running := map[string][]string{}
 	for lines := bufio.NewReader(r); ; {
 		line, err := lines.ReadBytes('\n')
-		var e struct {
-			Action, Test, Output string
-			Elapsed              float64
-		}
+		var e event
 		switch {
 		case json.Unmarshal(line, &e) != nil:
 			kept.Write(line)
@@ -54,7 +60,7 @@ func readEvents(r io.Reader) outcome {
 			kept.WriteString(e.Output)
 		case e.Action == "output":
 			running[e.Test] = append(running[e.Test], e.Output)
-		case e.Action == "pass" || e.Action == "fail" || e.Action == "skip":
+		case e.ends():
 			if e.Action == "fail" {
 				kept.WriteString(processLogsFirst(strings.Join(running[e.Test], "")))
 			}
@@ -84,6 +90,11 @@ func processLogsFirst(output string) string {
 func (o outcome) checkSelection(j job) error {
 	if j.tests != "" && len(o.ended) == 0 {
 		return fmt.Errorf("no test matches %s: update internal/test/suite/plan.go", j.run)
+	}
+	for _, name := range j.picked {
+		if _, ran := o.ended[name]; !ran {
+			return fmt.Errorf("%s did not run", name)
+		}
 	}
 	return nil
 }

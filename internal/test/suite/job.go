@@ -29,6 +29,9 @@ const (
 	alone
 )
 
+// checksMemory reports whether jobs of the kind get the checks of memory that a build for the race detector has.
+func (k kind) checksMemory() bool { return k == compute || k == servers }
+
 // A rule places some tests of one package. The first rule that matches a test applies, and a
 // test that matches none is concurrent.
 type rule struct {
@@ -40,14 +43,17 @@ type rule struct {
 	raceLater bool // `make ci` runs these concurrent tests without the race detector
 }
 
-// A job is one run of go test on one package, a build step or a static check.
+// A job is one run of go test on one package or a batch, a build step or a static check.
 type job struct {
 	rule
 	script      []string // the command of a build step or a static check
 	title       string   // replaces a long command in reports
 	race, short bool     // go test's flags of these names
 	run, skip   string   // go test's flags of these names
+	picked      []string // the tests that run names, in a tier that picks them
 	broken      bool     // built with the deliberately broken variants
+	checkptr    bool     // the plan has a rule for the package that checks memory
+	members     []job    // of a batch
 }
 
 // A pkg is a package that has tests.
@@ -68,11 +74,13 @@ func jobsFor(plan []rule, pkgs []pkg) []job {
 	var jobs []job
 	for _, p := range pkgs {
 		var taken []string
+		// All jobs of a package have the same compiler flags, so that it is compiled once.
+		checkptr := slices.ContainsFunc(plan, func(r rule) bool { return r.pkg == p.path && r.kind.checksMemory() })
 		for _, r := range append(slices.Clone(plan), p.defaultRule()) {
 			if r.pkg != p.path {
 				continue
 			}
-			j := job{rule: r, skip: strings.Join(taken, "|")}
+			j := job{rule: r, skip: strings.Join(taken, "|"), checkptr: checkptr}
 			if r.tests != "" {
 				j.run = "^(" + r.tests + ")$"
 				jobs, taken = append(jobs, j), append(taken, j.run)
@@ -114,7 +122,7 @@ func (j job) slots() int {
 
 // name identifies the job's tests and their build.
 func (j job) name() string {
-	if j.script != nil {
+	if j.script != nil || j.members != nil {
 		return cmp.Or(j.title, strings.Join(j.script, " "))
 	}
 	var notes []string
@@ -155,9 +163,11 @@ func (j job) command() []string {
 	if j.race {
 		args = append(args, "-race")
 	}
-	if j.kind == compute || j.kind == servers {
-		// The checks of memory that a build for the race detector has.
-		args = append(args, "-gcflags=-d=checkptr", "-ldflags="+arena.PoisonFlag)
+	if j.kind.checksMemory() || j.checkptr && !j.race {
+		args = append(args, "-gcflags=-d=checkptr")
+	}
+	if j.kind.checksMemory() {
+		args = append(args, "-ldflags="+arena.PoisonFlag)
 	}
 	if j.broken {
 		args = append(args, "-tags=broken")
@@ -168,5 +178,12 @@ func (j job) command() []string {
 	if j.skip != "" {
 		args = append(args, "-skip="+j.skip)
 	}
-	return append(args, "./"+j.pkg)
+	if j.members == nil {
+		return append(args, "./"+j.pkg)
+	}
+	args = append(args, "-p=1")
+	for _, member := range j.members {
+		args = append(args, "./"+member.pkg)
+	}
+	return args
 }

@@ -2,12 +2,18 @@
 // the tools and starts it:
 //
 //	suite quick|core|ci|all [-after-core] [packages]
+//	suite changed -base COMMIT [-n] [packages]
+//	suite thresholds [-n] [packages]
 //
 // It builds every program first, so that no test competes with such a build. It then runs one job for each
-// package or rule of the plan, without retries, and keeps the time of each job and test in bin/times.
+// rule of the plan, and the other packages in batches, without retries. It keeps the time of each job and test in
+// bin/times. A job is not built if the first statement of each of its tests would skip it.
 //
 // The tiers ci and all add the static checks, the race detector and the broken variants. Only all runs every
 // test at its full length. With -after-core, ci does not repeat what the last run of core has passed.
+//
+// The tier changed runs the long tests of the features that a change touches, as listed in features.go. The tier
+// thresholds runs the tests with a threshold on a measurement, one package at a time. With -n, both only list them.
 //
 // With package patterns, the static checks and the required tests are left out, and tests build their own programs.
 package main
@@ -31,16 +37,22 @@ func main() {
 		fmt.Printf("FAILED after %.0fs: %v\n", time.Since(start).Seconds(), err)
 		os.Exit(1)
 	}
-	fmt.Printf("all passed in %.0fs\n", time.Since(start).Seconds())
+	if !slices.Contains(os.Args, "-n") {
+		fmt.Printf("all passed in %.0fs\n", time.Since(start).Seconds())
+	}
 }
 
 func run(args []string) (err error) {
-	if len(args) == 0 || !slices.Contains([]tier{quick, core, ci, all}, tier(args[0])) {
-		return errors.New("usage: suite quick|core|ci|all [-after-core] [packages]")
+	if len(args) == 0 || !slices.Contains([]tier{quick, core, ci, all, changed, thresholds}, tier(args[0])) {
+		return errors.New("usage: suite quick|core|ci|all|changed|thresholds [flags] [packages]")
 	}
 	s := &suite{dir: ".", tier: tier(args[0]), plan: plan, cpus: runtime.GOMAXPROCS(0), out: os.Stdout}
 	flags := flag.NewFlagSet("suite", flag.ExitOnError)
 	afterCore := flags.Bool("after-core", false, "in the tier ci, do not repeat the tests that passed in "+recordFile(core))
+	base := flags.String("base", "main", "in the tier changed, the commit that the change is based on")
+	if s.tier.picks() {
+		flags.BoolVar(&s.dryRun, "n", false, "list the tests without running them")
+	}
 	if err := flags.Parse(args[1:]); err != nil {
 		return err
 	}
@@ -49,12 +61,17 @@ func run(args []string) (err error) {
 			return err
 		}
 	}
+	if s.tier == changed {
+		if s.change, err = changeSince(s.dir, *base); err != nil {
+			return err
+		}
+	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
 	defer stop()
 	if flags.NArg() > 0 {
 		return s.run(ctx, flags.Args())
 	}
-	s.whole = true
+	s.whole = !s.tier.picks()
 	if s.required, err = requiredIn(s.tier); err != nil {
 		return err
 	}
@@ -64,7 +81,7 @@ func run(args []string) (err error) {
 // requiredIn returns the tests that a run of the whole module must pass.
 func requiredIn(t tier) ([]requirement, error) {
 	switch t {
-	case quick:
+	case quick, changed, thresholds:
 		return nil, nil
 	case core:
 		return coreTests, nil

@@ -52,12 +52,12 @@ func (s *suite) list(args ...string) (map[string]listed, error) {
 		if err := d.Decode(&l); err != nil {
 			return nil, fmt.Errorf("go list: %w", err)
 		}
-		all[l.path()] = l
+		all[l.path()], s.module = l, l.Module.Path
 	}
 	return all, nil
 }
 
-// findPackages returns the packages that have tests in any build, and notes what those tests import.
+// findPackages returns the packages that have tests in any build, and notes those tests and their imports.
 func (s *suite) findPackages(patterns []string) ([]pkg, error) {
 	race, err := s.list(append([]string{"-tags=race"}, patterns...)...)
 	if err != nil {
@@ -71,7 +71,7 @@ func (s *suite) findPackages(patterns []string) ([]pkg, error) {
 	if err != nil {
 		return nil, err
 	}
-	s.imports = map[string][]string{}
+	s.imports, s.tests = map[string][]string{}, map[string][]test{}
 	var pkgs []pkg
 	for _, path := range slices.Sorted(maps.Keys(plain)) {
 		l := plain[path]
@@ -79,6 +79,12 @@ func (s *suite) findPackages(patterns []string) ([]pkg, error) {
 		tagged := l.mentions(brokenTest, taggedFiles)
 		if tagged || len(l.testFiles())+len(race[path].testFiles()) > 0 {
 			pkgs = append(pkgs, pkg{path, tagged, l.mentions(concurrency, slices.Concat(l.GoFiles, race[path].testFiles()))})
+			files := slices.Concat(l.testFiles(), race[path].testFiles(), taggedFiles)
+			slices.Sort(files)
+			s.tests[path] = readTests(l.Dir, slices.Compact(files), s.tier.picks())
+			for i, t := range s.tests[path] {
+				s.tests[path][i].tagged = slices.Contains(taggedFiles, t.file)
+			}
 			s.imports[path] = slices.Concat(l.Imports, l.TestImports, l.XTestImports)
 		}
 	}

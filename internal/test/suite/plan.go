@@ -34,8 +34,11 @@ var plan = []rule{
 	{pkg: "deploy/helm", kind: cluster},
 	{pkg: "internal/test/pages", kind: cluster},
 
+	// TestLargeElements runs the code of TestLargeValues with the race detector. The others have one client.
+	// This job starts well before the package's other one, which then finds it compiled.
+	{pkg: "node", tests: "TestLargeValues|TestUsageEqualRedis|TestACLEqualsRedis|TestParameterGroupsKnowSettings|TestAllOfTheVersionIsThere", kind: servers},
+
 	// Slow tests of the migration tool, the benchmark and the fault campaign's own parts.
-	{pkg: "bench", tests: "TestNodeStaysWithinTheSizingRule|TestJobHashesTakeLittleMoreThanInRedis", kind: alone}, // measure memory, at full size
 	{pkg: "bench", raceLater: true},
 	{pkg: "internal/app/importer", raceLater: true},
 	{pkg: "internal/app/exporter", tests: "TestStalledReplicaHoldsNothingBack", kind: servers}, // measures memory
@@ -50,8 +53,6 @@ var plan = []rule{
 	{pkg: "node/internal/server", tests: "TestWholePipelineBeforeTheFirstReply", raceLater: true},
 
 	// The slowest of the default.
-	// TestLargeElements runs the code of TestLargeValues with the race detector. The others have one client.
-	{pkg: "node", tests: "TestLargeValues|TestUsageEqualRedis|TestACLEqualsRedis|TestParameterGroupsKnowSettings|TestAllOfTheVersionIsThere", kind: servers},
 	{pkg: "node"},
 	{pkg: "cmd/internal/cli", tests: "TestToolsOnEveryLayout", kind: servers}, // one command at a time
 	{pkg: "cmd/internal/cli", raceLater: true},
@@ -88,7 +89,6 @@ var plan = []rule{
 	{pkg: "internal/test/sim", kind: compute},
 	{pkg: "internal/test/placement", kind: compute},
 	{pkg: "internal/test/s3usage", kind: compute},
-	{pkg: "internal/test/scale", kind: compute},
 	{pkg: "node/command", kind: compute},
 	{pkg: "node/keyspace", kind: compute},
 	{pkg: "internal/slot/migration", kind: compute},

@@ -9,7 +9,7 @@ import (
 	"slices"
 )
 
-// A record is what is kept of a job or a build step.
+// A record is what is kept of a job or a build step. A batch has one with its CPU time, and one for each package.
 type record struct {
 	Job        string                `json:"job"`
 	Package    string                `json:"package,omitempty"`

@@ -19,7 +19,9 @@ func (r result) print(w io.Writer) {
 		fmt.Fprintf(w, "%sFAIL %5.0fs  %s: %v\n", r.output, r.wall.Seconds(), r.name(), r.err)
 		return
 	}
-	fmt.Fprintf(w, "ok   %5.0fs  %s, %.0fs of CPU\n", r.wall.Seconds(), r.name(), r.cpu.Seconds())
+	if !r.inBatch {
+		fmt.Fprintf(w, "ok   %5.0fs  %s, %.0fs of CPU\n", r.wall.Seconds(), r.name(), r.cpu.Seconds())
+	}
 }
 
 // slowestTest names the top-level test that took longest.

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -25,13 +26,17 @@ type suite struct {
 	dir      string // the module's root
 	plan     []rule
 	tier     tier
-	whole    bool     // no packages were named
+	whole    bool     // neither packages nor single tests are selected
 	earlier  []record // of tests that are not repeated
 	required []requirement
 	cpus     int
+	change   change // in the tier changed
+	dryRun   bool   // only list the tests that the tier picks
 
 	raceEnv, plainEnv []string            // the two build configurations
+	module            string              // its import path
 	imports           map[string][]string // of each package and its tests
+	tests             map[string][]test   // of each package
 
 	mu      sync.Mutex // guards out and results while jobs run
 	out     io.Writer
@@ -44,6 +49,7 @@ type result struct {
 	outcome
 	wall, cpu time.Duration
 	err       error
+	inBatch   bool // its batch has the CPU time, and the time of the build
 }
 
 // run builds, and runs the jobs in two queues, one for compute jobs and one for those that mostly wait,
@@ -57,6 +63,14 @@ func (s *suite) run(ctx context.Context, patterns []string) error {
 		return err
 	}
 	jobs := withoutRepeats(s.tier.configure(jobsFor(s.plan, pkgs)), s.earlier)
+	if s.tier.picks() {
+		if jobs = narrow(jobs, s.tests, s.pick); jobs == nil {
+			fmt.Fprintln(s.out, "no test is selected")
+		}
+		if jobs == nil || s.dryRun {
+			return nil
+		}
+	}
 	var programs []job
 	if s.whole {
 		jobs, programs = slices.DeleteFunc(jobs, func(j job) bool { return !s.tier.selects(j) }), programJobs(s.tier)
@@ -64,9 +78,11 @@ func (s *suite) run(ctx context.Context, patterns []string) error {
 			jobs = slices.Concat(checks, jobs)
 		}
 	}
+	jobs, s.results = withoutIdle(jobs, s.tests, s.tier)
 	fmt.Fprintln(s.out, "== building, which takes minutes with an empty cache")
 	s.queue(ctx, slices.Concat(compileJobs(jobs, s.imports), programs), 1)
 
+	jobs = batched(jobs, s.plan)
 	fmt.Fprintf(s.out, "== running %d jobs; %s will have their times\n", len(jobs), recordFile(s.tier))
 	of := func(kinds ...kind) []job {
 		return slices.DeleteFunc(slices.Clone(jobs), func(j job) bool { return !slices.Contains(kinds, j.kind) })
@@ -85,6 +101,20 @@ func (s *suite) run(ctx context.Context, patterns []string) error {
 	)
 }
 
+// pick reports whether a tier that picks its tests runs this one, and prints why.
+func (s *suite) pick(pkg string, t test) bool {
+	var reason string
+	if s.tier == changed {
+		reason = s.change.reason(features, pkg, t)
+	} else if t.hasThreshold() {
+		reason = "a threshold"
+	}
+	if reason != "" {
+		fmt.Fprintf(s.out, "%s %s (%s)\n", pkg, t.name, reason)
+	}
+	return reason != ""
+}
+
 // setEnvironments prepares the two build configurations: for the race detector, and that of a release.
 func (s *suite) setEnvironments() error {
 	flags, err := exec.Command("go", "env", "GOFLAGS").Output()
@@ -92,7 +122,7 @@ func (s *suite) setEnvironments() error {
 		return fmt.Errorf("go env: %w", err)
 	}
 	env := slices.DeleteFunc(os.Environ(), func(entry string) bool { return strings.HasPrefix(entry, testenv.TierVar+"=") })
-	if s.tier != all {
+	if s.tier != all && s.tier != changed {
 		env = append(env, testenv.TierVar+"="+string(s.tier))
 	}
 	// Property tests get a fixed seed. The caller's comes later, and so has precedence.
@@ -127,20 +157,23 @@ func (s *suite) queue(ctx context.Context, jobs []job, capacity int) {
 			break
 		}
 		wg.Go(func() {
-			r := s.execute(ctx, j)
+			results := s.execute(ctx, j)
 			for range need {
 				<-slots
 			}
 			s.mu.Lock()
 			defer s.mu.Unlock()
-			s.results = append(s.results, r)
-			r.print(s.out)
+			s.results = append(s.results, results...)
+			for _, r := range results {
+				r.print(s.out)
+			}
 		})
 	}
 	wg.Wait()
 }
 
-func (s *suite) execute(ctx context.Context, j job) result {
+// execute returns the results of the job's members, if it is a batch, and then its own.
+func (s *suite) execute(ctx context.Context, j job) []result {
 	args := j.command()
 	cmd := exec.CommandContext(ctx, args[0], args[1:]...)
 	// With autogroups, Linux divides CPU time evenly among sessions. A job then cannot be starved by one with
@@ -151,21 +184,17 @@ func (s *suite) execute(ctx context.Context, j job) result {
 	if j.race {
 		cmd.Env = s.raceEnv
 	}
-	r := result{job: j}
-	events, err := cmd.StdoutPipe()
-	cmd.Stderr = cmd.Stdout
 	start := time.Now()
-	if err == nil {
-		err = cmd.Start()
+	events, err := cmd.CombinedOutput()
+	r := result{job: j, wall: time.Since(start), err: err}
+	if cmd.ProcessState != nil {
+		r.cpu = cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime()
 	}
-	if err != nil {
-		r.err = err
-		return r
+	if j.members != nil {
+		return append(splitBatch(j.members, s.module, events), r)
 	}
-	r.outcome = readEvents(events)
-	if r.err = cmd.Wait(); r.err == nil {
+	if r.outcome = readEvents(bytes.NewReader(events)); r.err == nil {
 		r.err = r.checkSelection(j)
 	}
-	r.wall, r.cpu = time.Since(start), cmd.ProcessState.UserTime()+cmd.ProcessState.SystemTime()
-	return r
+	return []result{r}
 }

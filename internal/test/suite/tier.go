@@ -3,7 +3,6 @@ package main
 import (
 	"regexp"
 	"slices"
-	"strings"
 
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 )
@@ -16,7 +15,28 @@ const (
 	core  tier = testenv.CoreTier  // make test
 	ci    tier = testenv.CITier    // make ci, after core
 	all   tier = "all"             // make test-all, after core
+
+	changed    tier = "changed"              // make test-changed
+	thresholds tier = testenv.ThresholdsTier // make thresholds
 )
+
+// picks reports whether the tier runs only single tests.
+func (t tier) picks() bool { return t == changed || t == thresholds }
+
+// skips reports whether the test's first statement skips it in this tier.
+func (t tier) skips(test test) bool {
+	switch test.opening {
+	case "NeedsPrograms":
+		return t == quick
+	case "Extended":
+		return t.basic()
+	case "Exhaustive":
+		return t.basic() || t == ci
+	case "Measurement":
+		return t != thresholds
+	}
+	return false
+}
 
 // basic reports whether the tier has one build configuration, the environment's. It then reuses
 // the work of `go install ./cmd/redoubt`, and needs no C compiler.
@@ -38,25 +58,11 @@ func (t tier) configure(jobs []job) []job {
 	jobs = slices.DeleteFunc(slices.Clone(jobs), func(j job) bool { return j.broken && t.basic() })
 	for i := range jobs {
 		j := &jobs[i]
-		j.short = t != all
+		j.short = t.basic() || t == ci
 		j.race = j.kind == concurrent && (t == all || t == ci && !j.raceLater)
+		if t == thresholds {
+			j.kind, j.checkptr = alone, false
+		}
 	}
 	return jobs
-}
-
-// withoutRepeats removes the tests that have passed in the same build, with all their subtests.
-func withoutRepeats(jobs []job, earlier []record) []job {
-	var rest []job
-	for _, j := range jobs {
-		i := slices.IndexFunc(earlier, func(r record) bool { return r.Job == j.name() && !r.Failed })
-		if i >= 0 {
-			complete := earlier[i].completeTests()
-			if len(complete) == len(earlier[i].Tests) && len(complete) > 0 {
-				continue
-			}
-			j.skip = strings.TrimPrefix(j.skip+"|^("+strings.Join(complete, "|")+")$", "|")
-		}
-		rest = append(rest, j)
-	}
-	return rest
 }

@@ -1,0 +1,105 @@
+package main
+
+// features decides which long tests `make test-changed` runs, in addition to those of the changed packages.
+// A test belongs to every feature that its package, its file or its name mentions.
+var features = []feature{
+	{
+		name: "the log and failover",
+		sources: `wal/ etcdfence/ s3segments/ node/*.go node/internal/engine/ node/internal/replica/
+			internal/base/ internal/etcd/ internal/storage/clusterlog/`,
+		tests: `test/(faults|sim|s3usage)/|failover|crash|EtcdLeader|putback|owner`,
+	},
+	{
+		name: "connections and relays",
+		sources: `node/internal/server/ node/internal/forward/ node/internal/netio/ node/internal/pubsub/ node/internal/auth/ node/acl/
+			node/resp/ node/endpoint/ control/relay/ internal/storage/replyset/ internal/base/floating/`,
+		tests: `test/clients/|relay|connections|login|endpoint|FloatingIP`,
+	},
+	{
+		name: "commands and data types",
+		sources: `node/command/ node/keyspace/ node/geo/ node/hyperloglog/ node/library/ node/internal/script/ node/internal/memory/
+			internal/data/ internal/storage/listpack/ internal/storage/scriptset/`,
+		tests: `TestClients|PythonAndJava|Libraries|roundtrip|RestoreEqualsModel`,
+	},
+	{
+		name:    "search",
+		sources: `node/internal/search/ internal/data/search/`,
+		tests:   `search|clients/stores`,
+	},
+	{
+		name: "shards",
+		sources: `internal/slot/ node/cluster node/internal/cluster/ node/internal/coord/ node/internal/engine/moves internal/app/reshard/
+			internal/app/etcdregistry/ internal/etcd/etcdset/ cmd/internal/cli/reshardcmd/ cmd/internal/cli/etcdcmd/`,
+		tests: `shard|etcds|moves`,
+	},
+	{
+		name: "snapshots and restores",
+		sources: `snapshot/ control/backup/ node/internal/ops/snapshotter/ internal/app/restore/ internal/app/changes/ internal/storage/autosnap/
+			internal/storage/snapsocket/ internal/storage/log internal/storage/keyfilter/ cmd/internal/cli/snapshotcmd/ cmd/internal/cli/restorecmd/`,
+		tests: `snapshot|restore|backup|s3usage/start`,
+	},
+	{
+		name: "verification and repair",
+		sources: `node/internal/ops/verifier/ node/internal/ops/repair/ internal/storage/verdict/ internal/storage/scrub/ internal/storage/damage/
+			cmd/internal/cli/verifycmd/ cmd/internal/cli/repaircmd/`,
+		tests: `verif|repair|scrub|damage|s3usage/idle`,
+	},
+	{
+		name:    "recovery",
+		sources: `internal/app/recovery/ internal/storage/rescue/ internal/storage/ownership/ cmd/internal/cli/recovercmd/`,
+		tests:   `recover|rebuild|putback|stale|runbook|test/operator/`,
+	},
+	{
+		name: "regions",
+		sources: `internal/app/region/ internal/storage/region/ control/internal/regions/ node/internal/coord/standby/
+			cmd/internal/cli/regioncmd/ cmd/internal/cli/mirrorcmd/ docs/operating/regions docs/operating/disaster-recovery.md`,
+		tests: `region|standby|mirror|switchover|runbook`,
+	},
+	{
+		name: "import",
+		sources: `internal/app/importer/ control/internal/imports/ node/internal/engine/bulk/ node/*/import.go internal/storage/leftout/ internal/storage/sourceindex/
+			cmd/internal/cli/importcmd/`,
+		tests: `import|roundtrip|ClusterAndMigration`,
+	},
+	{
+		name:    "export",
+		sources: `internal/app/exporter/ node/internal/engine/bulk/ node/keyspace/export.go internal/storage/logread/ snapshot/rdb/ cmd/internal/cli/exportcmd/`,
+		tests:   `exporter/|/export_`,
+	},
+	{
+		name:    "encryption and rotation",
+		sources: `internal/crypto/ internal/etcd/etcdauth/ control/certs/ control/token/`,
+		tests:   `encrypt|rotat|kms|tls|secured`,
+	},
+	{
+		name:    "redoubt server",
+		sources: `internal/app/machine/ internal/app/childexit/ control/agent/ cmd/internal/cli/machinecmd/ cmd/internal/cli/servercmd/`,
+		tests:   `test/(servers|operator)/|installed`,
+	},
+	{
+		name:    "the control plane and Terraform",
+		sources: `control/ provider/ internal/app/storeaccess/ cmd/internal/cli/apicmd/ cmd/terraform-provider-redoubt/`,
+		tests:   `control|terraform|provider/|console|delet`,
+	},
+	{
+		name:    "health",
+		sources: `internal/app/admin/ internal/app/doctor/ internal/app/health/ internal/telemetry/ node/observer/`,
+		tests:   `status|doctor|health|fitness|console`,
+	},
+	{
+		name:    "redoubt dev",
+		sources: `internal/app/dev/ internal/app/objectserver/ cmd/internal/cli/devcmd/`,
+		tests:   `/dev_|test/regions/|test/golden/`,
+	},
+	{
+		name: "upgrades",
+		sources: `internal/storage/level/ wal/ node/internal/forward/channel/ node/upgrade.go control/*/upgrade.go control/reconcile/ cmd/internal/cli/upgradecmd/
+			internal/test/testenv/released.go`,
+		tests: `upgrade|level|previous|versions|WithTags|test/golden/`,
+	},
+	{
+		name:    "released interfaces",
+		sources: `cmd/ control/api/ control/client/ control/spec/ control/wire/ provider/ internal/config/ node/internal/ops/`,
+		tests:   `test/golden/`,
+	},
+}
