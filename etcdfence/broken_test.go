@@ -130,3 +130,18 @@ func TestBrokenAppendGuardsFailTheModel(t *testing.T) {
 		restore()
 	}
 }
+
+func TestBrokenElectionGuardsFailTheModel(t *testing.T) {
+	for variant, c := range map[broken.Variant]struct{ setup, damage string }{
+		broken.LeaseFromAnswer: {"late renewals", splitBrain},
+		broken.LeaseIgnored:    {"late renewals", splitBrain},
+		broken.LeaseEndTrusted: {"late renewals", splitBrain},
+		broken.PlainAppend:     {"uploads and trims", "does not continue the log"},
+		broken.TrimFirst:       {"uploads and trims", "neither in etcd nor in the bucket"},
+	} {
+		t.Run(string(variant), func(t *testing.T) {
+			defer broken.Use(variant)()
+			expectElectionToFail(t, shortElection(c.setup), c.damage)
+		})
+	}
+}

@@ -70,11 +70,12 @@ func mayLead(b ballot, applied wal.Position) error {
 // A returned term owns the shard and its tail is applied; the caller appends
 // the epoch's opening entry before it serves, and must Close or Resign.
 func (s *Shard) Campaign(ctx context.Context, c Candidate, applied wal.Position) (*Term, error) {
-	b, err := s.firstBallot(ctx, applied)
-	if err != nil {
-		return nil, fmt.Errorf("campaign: %w", err)
+	b, wait, err := s.planCampaign(ctx, applied)
+	if err == nil && wait > 0 {
+		s.log.Info("waiting for the previous primary's lease to expire", "for", wait.Round(time.Millisecond))
+		err = backoff.Sleep(ctx, wait)
 	}
-	if b, err = s.outlastPredecessor(ctx, applied, b); err != nil {
+	if err != nil {
 		return nil, fmt.Errorf("campaign: %w", err)
 	}
 	l, err := s.campaignLease(ctx)
@@ -98,26 +99,24 @@ func (s *Shard) Campaign(ctx context.Context, c Candidate, applied wal.Position)
 	return t, nil
 }
 
-// outlastPredecessor waits until whoever led the shard last cannot answer any more. The
-// vote then holds only if nobody has renewed since.
-func (s *Shard) outlastPredecessor(ctx context.Context, applied wal.Position, b ballot) (ballot, error) {
-	left, rev := s.predecessorLeft(applied, b.sealed.EpochBase)
-	if left > 0 {
-		var err error // what Follow was told may be out of date: it may have signed
+// planCampaign returns the ballot of the first vote, and how long that vote must wait until the last primary
+// cannot answer any more. The vote then holds only if there has been no renewal since.
+func (s *Shard) planCampaign(ctx context.Context, applied wal.Position) (b ballot, wait time.Duration, err error) {
+	if b, err = s.firstBallot(ctx, applied); err != nil {
+		return b, 0, err
+	}
+	wait, rev := s.predecessorLeft(applied, b.sealed.EpochBase)
+	if wait > 0 { // what Follow was told may be out of date: the primary may have signed
 		if b, err = s.readBallot(ctx, applied); err != nil {
-			return b, err
+			return b, 0, err
 		}
 		if err := mayLead(b, applied); err != nil {
-			return b, err
+			return b, 0, err
 		}
-		left, rev = s.predecessorLeft(applied, b.sealed.EpochBase)
+		wait, rev = s.predecessorLeft(applied, b.sealed.EpochBase)
 	}
 	b.renewed = rev
-	if left > 0 {
-		s.log.Info("waiting for the previous primary's lease to expire", "for", left.Round(time.Millisecond))
-		return b, backoff.Sleep(ctx, left)
-	}
-	return b, nil
+	return b, wait, nil
 }
 
 // refused tells that no vote of a campaign went through. One that did may be regretted.
@@ -173,8 +172,6 @@ func (s *Shard) elect(ctx context.Context, c Candidate, applied wal.Position, b 
 	if margin(s.o.DriftMargin, l.ttl) >= l.ttl {
 		return nil, fmt.Errorf("drift margin %v must be shorter than the lease of %v", s.o.DriftMargin, l.ttl)
 	}
-	r := newRenewal(c, l)
-	renewal := clientv3.OpPut(s.k.renewed, mustJSON(r))
 	judged := b.renewed
 	var wait backoff.Backoff
 	for gap := false; ; {
@@ -183,8 +180,7 @@ func (s *Shard) elect(ctx context.Context, c Candidate, applied wal.Position, b 
 		head, err := s.headSizes(ctx, b.sealed.Seq, applied.Seq)
 		switch {
 		case err == nil:
-			leader := clientv3.OpPut(s.k.leader, c.leaderValue(r.TTL, b.sealed.Sealed), clientv3.WithLease(l.id))
-			b, err = s.vote(ctx, s.campaignTxn(applied, *b.sealed, judged, leader, renewal), applied, &wait)
+			b, err = s.vote(ctx, s.campaignTxn(c, l, applied, *b.sealed, judged), applied, &wait)
 		case errors.Is(err, ErrTrimmed), errors.Is(err, wal.ErrGap) && !gap:
 			// What was applied may be missing because etcd was put back: mayLead tells.
 			gap = errors.Is(err, wal.ErrGap)
@@ -193,24 +189,32 @@ func (s *Shard) elect(ctx context.Context, c Candidate, applied wal.Position, b 
 		if err != nil {
 			return nil, err
 		}
-		if b.leader != nil && b.leader.LeaseID == int64(l.id) {
-			if err := onLog(applied, b.sealed.Sealed, b.applied); err != nil {
-				return nil, err
-			}
-			// Only a leader trims, so the head is still the one measured.
-			return s.won(r, applied, b, l, head)
+		if b.elects(l) { // only a leader trims, so the head is still the one measured
+			return s.won(newRenewal(c, l), applied, b, l, head)
 		}
-		if err := mayLead(b, applied); err != nil {
+		if judged, err = s.mayVoteAgain(b, applied, judged); err != nil {
 			return nil, err
 		}
-		if b.renewed != judged {
-			left, rev := s.predecessorLeft(applied, b.sealed.EpochBase)
-			if left > 0 {
-				return nil, fmt.Errorf("%w: the previous primary may still serve requests for another %v", ErrLeaderExists, left)
-			}
-			judged = rev
-		}
 	}
+}
+
+// elects reports whether a vote with this lease has succeeded.
+func (b ballot) elects(l lease) bool { return b.leader != nil && b.leader.LeaseID == int64(l.id) }
+
+// mayVoteAgain decides whether a campaign continues after a ballot that does not elect it. judged is the revision
+// of the renewal that it has waited for. The result is the one that its next vote compares.
+func (s *Shard) mayVoteAgain(b ballot, applied wal.Position, judged int64) (int64, error) {
+	if err := mayLead(b, applied); err != nil {
+		return 0, err
+	}
+	if b.renewed == judged {
+		return judged, nil
+	}
+	left, rev := s.predecessorLeft(applied, b.sealed.EpochBase)
+	if left > 0 {
+		return 0, fmt.Errorf("%w: the previous primary may still serve requests for another %v", ErrLeaderExists, left)
+	}
+	return rev, nil
 }
 
 // vote sends the campaign's transaction once and returns what the shard looks
@@ -231,7 +235,10 @@ func (s *Shard) vote(ctx context.Context, txn clientv3.Op, applied wal.Position,
 	return s.readBallot(ctx, applied)
 }
 
-func (s *Shard) campaignTxn(applied wal.Position, sealed sealedAt, renewedRev int64, leader, renewal clientv3.Op) clientv3.Op {
+func (s *Shard) campaignTxn(c Candidate, l lease, applied wal.Position, sealed sealedAt, renewedRev int64) clientv3.Op {
+	r := newRenewal(c, l)
+	leader := clientv3.OpPut(s.k.leader, c.leaderValue(r.TTL, sealed.Sealed), clientv3.WithLease(l.id))
+	renewal := clientv3.OpPut(s.k.renewed, mustJSON(r))
 	cmps := []clientv3.Cmp{
 		clientv3.Compare(clientv3.CreateRevision(s.k.leader), "=", 0),
 		clientv3.Compare(clientv3.ModRevision(s.k.sealed), "=", sealed.rev),
@@ -287,20 +294,32 @@ func (s *Shard) ballotOf(resp *clientv3.TxnResponse, known int64) (b ballot, err
 	return b, s.sawRenewal(resp.Header.Revision, last)
 }
 
-// won starts the term that a campaign has won.
-func (s *Shard) won(r renewal, applied wal.Position, b ballot, l lease, head headIndex) (*Term, error) {
+// firstDeadline decides whether a candidate that b elects may begin its term, and returns the term's deadline.
+func (s *Shard) firstDeadline(b ballot, applied wal.Position, l lease, now instant) (instant, error) {
+	if err := onLog(applied, b.sealed.Sealed, b.applied); err != nil {
+		return instant{}, err
+	}
 	epoch := b.leader.Epoch
 	if b.leader.Standby != b.sealed.Mode.Standby() {
-		return nil, fmt.Errorf("%w: it has changed during the campaign", ErrMode)
+		return instant{}, fmt.Errorf("%w: it has changed during the campaign", ErrMode)
 	}
 	if epoch <= applied.Epoch && !b.leader.Standby {
-		return nil, fmt.Errorf("%w: won epoch %d after %v; the shard was initialized with epoch base %d",
+		return instant{}, fmt.Errorf("%w: won epoch %d after %v; the shard was initialized with epoch base %d",
 			wal.ErrEpoch, epoch, applied, b.sealed.EpochBase)
 	}
 	limit := l.sent.add(l.ttl - margin(s.o.DriftMargin, l.ttl))
-	now := s.clk.read()
 	if now.since(limit) >= 0 {
-		return nil, fmt.Errorf("%w: the campaign took longer than the lease of %v", ErrLeaseLost, l.ttl)
+		return instant{}, fmt.Errorf("%w: the campaign took longer than the lease of %v", ErrLeaseLost, l.ttl)
+	}
+	return limit, nil
+}
+
+// won starts the term that a campaign has won.
+func (s *Shard) won(r renewal, applied wal.Position, b ballot, l lease, head headIndex) (*Term, error) {
+	epoch, now := b.leader.Epoch, s.clk.read()
+	limit, err := s.firstDeadline(b, applied, l, now)
+	if err != nil {
+		return nil, err
 	}
 	t := newTerm(s, l, r, epoch, applied, *b.sealed, head, limit)
 	s.log.Info("won the election", "node", r.NodeID, "epoch", epoch, "tail", applied.Seq, "lease", l.ttl,

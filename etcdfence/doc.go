@@ -175,6 +175,8 @@
 // from another (internal/etcd/etcdwatch, internal/etcd/etcdpick). So a replica that loses its member together
 // with the primary campaigns no later than the others.
 //
+// TestElectionInterleavings enumerates campaigns, renewals, signatures, appends and trims on three nodes.
+//
 // # Planned failover
 //
 // While the primary waits for its last commits, the named replica, or every replica, obtains the lease for

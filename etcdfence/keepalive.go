@@ -60,7 +60,7 @@ func (k *keeper) run(ctx context.Context) {
 // endsTerm reports that the lease or the leader key is gone.
 func endsTerm(err error) bool { return leaseGone(err) || errors.Is(err, errDeposed) }
 
-// renew renews the lease and records that, concurrently. The deadline counts from the earlier of the two requests.
+// renew renews the lease and records that, concurrently.
 func (k *keeper) renew(ctx context.Context) error {
 	t, ttl := k.t, k.lease.ttl
 	var record answer
@@ -76,10 +76,16 @@ func (k *keeper) renew(ctx context.Context) error {
 		return answer{}, err
 	})
 	<-recorded
+	return k.settle(kept, err, record, recordErr)
+}
+
+// settle takes the outcomes of a renewal and of its record. The deadline counts from the earlier of the two requests.
+func (k *keeper) settle(kept answer, keptErr error, record answer, recordErr error) error {
+	t, ttl := k.t, k.lease.ttl
 	if recordErr == nil {
 		k.written, k.raftTerm, k.leaving = record.sent, record.raftTerm, 0
 	}
-	if err == nil && k.leaving == 0 { // a new lease counts only once the leader key is attached to it
+	if keptErr == nil && k.leaving == 0 { // a new lease counts only once the leader key is attached to it
 		k.kept = kept.sent
 	}
 	to := earlier(k.kept, k.written).add(ttl - margin(t.s.o.DriftMargin, ttl))
@@ -91,7 +97,7 @@ func (k *keeper) renew(ctx context.Context) error {
 	if endsTerm(recordErr) {
 		t.lose(fmt.Errorf("%w: %w", ErrLeaseLost, recordErr))
 	}
-	return cmp.Or(recordErr, err)
+	return cmp.Or(recordErr, keptErr)
 }
 
 // replaceLease gets a new lease after an election in etcd; the next renewal moves the leader key to it. A former

@@ -38,6 +38,10 @@ func (s *Server) addLease(id, ttl int64) *lease {
 func (s *Server) removeLease(id int64) {
 	s.leases[id].timer.Stop()
 	delete(s.leases, id)
+	s.removeKeysOf(id)
+}
+
+func (s *Server) removeKeysOf(id int64) {
 	for _, key := range s.keysOf(id) {
 		s.store.remove(span{key: key})
 	}
