@@ -27,6 +27,13 @@
 // TestBrokenVariantsAreFound runs those that need whole nodes. Only `make test-all` searches for them with random faults.
 // TestBrokenResumptionsAreFound covers those of resumable connections, with one scenario each.
 //
+// # Logins and sizes
+//
+// Four rounds in five run as an installation does: clients log in as a managed user, and the default user is off.
+// In each standalone round, forwarded clients also pop, push and pipeline values through a crash, with sizes on either
+// side of a documented limit (limits.go). Within the limits of resumption, a closed connection is a violation.
+// TestSizesAroundEachLimit runs all of those sizes through each kind of interruption.
+//
 // # Sharded rounds
 //
 // TestShardedSimulation starts with three shards, and package resharder keeps slots moving between two to four.

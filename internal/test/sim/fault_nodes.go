@@ -25,15 +25,36 @@ func crashPrimary(ctx context.Context, f *fault) error {
 }
 
 // lostReplies kills the primary after it has committed forwarded commands whose replies have not arrived.
+// Some of those writes have sizes around the limits of resumption.
 func lostReplies(ctx context.Context, f *fault) error {
+	exchanges := drawExchanges(f.rand)
+	for i := range exchanges {
+		x, via := &exchanges[i], f.replica()
+		if err := await(ctx, "a client stores its data", func(ctx context.Context) error { return x.open(ctx, via) }); err != nil {
+			return err
+		}
+		defer x.conn.Close()
+	}
 	for _, n := range f.Nodes {
 		f.add(fabric.Rule{From: f.primary.ID, To: n.ID, Effect: fabric.Drop})
 	}
+	for _, x := range exchanges {
+		if err := x.begin(); err != nil {
+			return err
+		}
+	}
 	f.wait(lease/10, lease/4)
 	f.crash(f.primary)
-	err := f.takeover(ctx)
+	if err := f.takeover(ctx); err != nil {
+		return err
+	}
 	f.wait(lease/4, lease/2) // the forwarding nodes give up the silent links
-	return err
+	for _, x := range exchanges {
+		if _, err := x.finish(); err != nil {
+			f.env.Report(checkLimits, "%v", err)
+		}
+	}
+	return nil
 }
 
 // stopPrimary shuts the primary down in order.

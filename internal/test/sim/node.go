@@ -40,7 +40,7 @@ func (n *Node) Start() {
 	s := n.shard
 	p := &process{Process: s.Process(n.ID, Cluster), ended: make(chan struct{})}
 	cfg := node.Config{
-		Cluster: Cluster, NodeID: n.ID, Listen: n.Addr, PrimaryListen: n.PrimaryAddr, EnableDebugCommand: "yes",
+		Cluster: Cluster, NodeID: n.ID, Listen: n.Addr, PrimaryListen: n.PrimaryAddr, EnableDebugCommand: "yes", ManagedUsers: s.login.User != "",
 		Network: p.Network, Etcd: p.Etcd, Store: p.Store, Logger: slog.New(whileAlive{s.log.Handler(), p.Context()}),
 	}
 	if s.configure != nil {
@@ -100,8 +100,8 @@ func (n *Node) Do(ctx context.Context, command ...any) (any, error) {
 	db := redis.NewClient(&redis.Options{
 		Addr: n.Addr, Dialer: n.shard.Admin.Network.DialContext, Protocol: 2, DisableIdentity: true, MaxRetries: -1, DialerRetries: 1,
 		DialTimeout: replyTimeout, ReadTimeout: replyTimeout, WriteTimeout: replyTimeout, ReadBufferSize: 4 << 10, WriteBufferSize: 4 << 10,
-		PipelinePoolSize: -1,
-		OnConnect:        func(ctx context.Context, c *redis.Conn) error { return c.ReadOnly(ctx).Err() },
+		PipelinePoolSize: -1, Username: n.shard.login.User, Password: n.shard.login.Password,
+		OnConnect: func(ctx context.Context, c *redis.Conn) error { return c.ReadOnly(ctx).Err() },
 	})
 	defer db.Close()
 	reply, err := db.Do(ctx, command...).Result()

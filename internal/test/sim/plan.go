@@ -14,6 +14,7 @@ import (
 type plan struct {
 	seed      uint64
 	encrypted bool
+	login     bool
 	inFlight  int  // appends; 0: it follows the latency
 	defrag    bool // nodes move every record all the time
 	workloads []string
@@ -43,7 +44,7 @@ func (s step) String() string {
 }
 
 func (p plan) String() string {
-	text := fmt.Sprintf("seed %d, encrypted: %v, appends in flight: %d, workloads %v, faults %v", p.seed, p.encrypted, p.inFlight, p.workloads, p.steps)
+	text := fmt.Sprintf("seed %d, encrypted: %v, login: %v, appends in flight: %d, workloads %v, faults %v", p.seed, p.encrypted, p.login, p.inFlight, p.workloads, p.steps)
 	if p.defrag {
 		text += ", defragmentation forced"
 	}
@@ -71,6 +72,7 @@ func drawPlan(seed uint64) plan {
 	r := rand.New(rand.NewPCG(seed, 0))
 	// The ledger reads every write back. The probe measures outages, at a thousand writes a second.
 	p := plan{seed: seed, encrypted: r.IntN(2) == 0, inFlight: []int{0, 4, 8}[seed%3], defrag: seed%2 == 1, workloads: []string{"ledger"}}
+	p.login = seed%5 != 0
 	all := slices.DeleteFunc(workload.All(workload.NewEnv(nil, "", seed)), func(w workload.Workload) bool { return w.Name() == "once" })
 	for _, i := range r.Perm(len(all)) {
 		if name := all[i].Name(); name != "ledger" && name != "probe" && len(p.workloads) <= extraWorkloads {

@@ -42,15 +42,20 @@ func (f *forwarding) admit() error {
 }
 
 func startForwarding(t *testing.T, configure func(*node.Config)) *forwarding {
+	return startForwardingWith(t, Options{}, configure)
+}
+
+func startForwardingWith(t *testing.T, o Options, configure func(*node.Config)) *forwarding {
 	f := &forwarding{metrics: map[string]*prometheus.Registry{}}
 	f.admissions.Store(unlimitedAdmissions)
-	f.Shard = Start(t, Options{Seed: 1, Configure: func(c *node.Config) {
+	o.Seed, o.Configure = 1, func(c *node.Config) {
 		c.RefuseWrites = f.admit
 		f.metrics[c.NodeID] = prometheus.NewRegistry()
 		if c.Metrics = f.metrics[c.NodeID]; configure != nil {
 			configure(c)
 		}
-	}})
+	}
+	f.Shard = Start(t, o)
 	for _, n := range f.Nodes {
 		if n.Is(node.RolePrimary) {
 			f.primary = n

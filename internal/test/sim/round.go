@@ -52,6 +52,7 @@ const (
 const (
 	checkRecovery = "recovery"
 	checkExit     = "exit"
+	checkLimits   = "limits"
 )
 
 // round is the life of one shard, or of a sharded cluster, under a plan.
@@ -152,6 +153,7 @@ func (r *round) start(t *testing.T) (err error) {
 	})
 	r.World, r.admin, r.log = shards[0].World, shards[0].Admin, shards[0].log
 	r.env.Targets, r.env.Dial = targets(shards[0]), r.Process(clientHost, Cluster).Network.DialContext
+	r.env.Login = shards[0].login
 	r.loads = slices.DeleteFunc(workload.All(r.env), func(w workload.Workload) bool { return !slices.Contains(r.plan.workloads, w.Name()) })
 	if r.plan.encrypted {
 		r.keys = keyring.New(keytest.Open(t, masterKeys...), r.admin.Store, Cluster)
@@ -172,14 +174,14 @@ func (r *round) start(t *testing.T) (err error) {
 
 func (r *round) startShards(t *testing.T, configure func(*node.Config)) (shards []*Shard) {
 	if r.plan.shards == 0 {
-		s := Start(t, Options{Seed: r.plan.seed, Log: alarmLog{r}, Configure: configure})
+		s := Start(t, Options{Seed: r.plan.seed, Login: r.plan.login, Log: alarmLog{r}, Configure: configure})
 		for _, n := range s.Nodes {
 			r.env.Ports = append(r.env.Ports, workload.Target{ID: "via-" + n.ID, Addr: n.PrimaryAddr})
 		}
 		return []*Shard{s}
 	}
 	r.env.UseCluster()
-	r.cluster = StartSharded(t, ShardedOptions{Seed: r.plan.seed, Shards: r.plan.shards, Nodes: r.plan.nodes, Etcds: r.plan.etcds, Log: alarmLog{r}, Configure: configure})
+	r.cluster = StartSharded(t, ShardedOptions{Seed: r.plan.seed, Login: r.plan.login, Shards: r.plan.shards, Nodes: r.plan.nodes, Etcds: r.plan.etcds, Log: alarmLog{r}, Configure: configure})
 	for n := range r.plan.shards {
 		shards = append(shards, r.cluster.Shards[n])
 	}

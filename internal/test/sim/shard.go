@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
+	"github.com/redoubtdb/redoubt/internal/test/faults/workload"
 	"github.com/redoubtdb/redoubt/internal/test/sim/memetcd"
 	"github.com/redoubtdb/redoubt/internal/test/sim/world"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
@@ -31,6 +32,7 @@ const recoverWithin = time.Minute
 type Options struct {
 	Seed      uint64             // of the latencies
 	Nodes     int                // default 3
+	Login     bool               // clients must log in as a managed user, and the default user is off, as in an installation
 	Configure func(*node.Config) // called at each start of a node
 	Log       io.Writer          // of all nodes; default: the test's output
 }
@@ -45,6 +47,7 @@ type Shard struct {
 	t         testing.TB
 	etcds     map[string]*memetcd.Server // besides main
 	configure func(*node.Config)
+	login     workload.Login
 	log       *slog.Logger
 	running   sync.WaitGroup // all processes, including killed ones that are winding down
 }
@@ -56,6 +59,9 @@ func Start(t testing.TB, o Options) *Shard {
 	s := &Shard{World: world.New(t, o.Seed), t: t, configure: o.Configure, log: newLogger(cmp.Or(o.Log, t.Output()))}
 	t.Cleanup(s.running.Wait) // runs after the processes are killed
 	s.Admin = s.Process("admin", Cluster)
+	if o.Login {
+		s.login = createUser(t, s.Admin)
+	}
 	s.Fence = etcdfence.Open(s.Admin.Etcd, Cluster, 0, etcdfence.Options{Spill: s3segments.NewShard(s.Admin.Store, 0)})
 	for i := range cmp.Or(o.Nodes, 3) {
 		s.Nodes = append(s.Nodes, &Node{

@@ -13,6 +13,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
+	"github.com/redoubtdb/redoubt/internal/test/faults/workload"
 	"github.com/redoubtdb/redoubt/internal/test/sim/memetcd"
 	"github.com/redoubtdb/redoubt/internal/test/sim/world"
 	"github.com/redoubtdb/redoubt/node"
@@ -26,6 +27,7 @@ type ShardedOptions struct {
 	Shards    int
 	Etcds     []string           // additional etcd clusters, over which the shards are spread
 	Nodes     int                // per shard; default 2
+	Login     bool               // as in Options
 	Configure func(*node.Config) // called at each start of a node
 	Log       io.Writer          // of all nodes; default: the test's output
 }
@@ -38,9 +40,10 @@ type Sharded struct {
 	Etcd   *etcdfence.Cluster         // the cluster in etcd, as Admin sees it
 	Etcds  map[string]*memetcd.Server // those of ShardedOptions.Etcds
 
-	t   testing.TB
-	o   ShardedOptions
-	log *slog.Logger
+	t     testing.TB
+	o     ShardedOptions
+	log   *slog.Logger
+	login workload.Login
 }
 
 // StartSharded returns a cluster in which every node can redirect to every shard. It must be called inside
@@ -74,6 +77,9 @@ func newSharded(t testing.TB, o ShardedOptions) *Sharded {
 		}
 	})
 	c.Admin = c.Process("admin", Cluster)
+	if o.Login {
+		c.login = createUser(t, c.Admin)
+	}
 	c.Etcd = etcdfence.OpenCluster(c.Admin.Etcd, Cluster, etcdfence.Options{})
 	for _, name := range o.Etcds {
 		c.Etcds[name] = c.AddEtcd(name)
@@ -84,7 +90,7 @@ func newSharded(t testing.TB, o ShardedOptions) *Sharded {
 // NewShard adds a shard whose nodes are not started yet. It does not change the topology. configure, which may be nil,
 // is called after ShardedOptions.Configure.
 func (c *Sharded) NewShard(number int, configure func(*node.Config)) *Shard {
-	s := &Shard{World: c.World, Admin: c.Admin, t: c.t, etcds: c.Etcds, log: c.log}
+	s := &Shard{World: c.World, Admin: c.Admin, t: c.t, etcds: c.Etcds, log: c.log, login: c.login}
 	s.Fence = etcdfence.Open(c.Admin.Etcd, Cluster, number, etcdfence.Options{Spill: s3segments.NewShard(c.Admin.Store, number)})
 	s.configure = func(cfg *node.Config) {
 		cfg.Shard, cfg.ClusterEnabled = number, true
@@ -161,6 +167,7 @@ func (c *Sharded) Client() *redis.ClusterClient {
 			o.Addrs = append(o.Addrs, n.Addr)
 		}
 	}
+	o.Username, o.Password = c.login.User, c.login.Password
 	client := redis.NewClusterClient(o)
 	c.t.Cleanup(func() { _ = client.Close() }) // the test may have closed it
 	return client

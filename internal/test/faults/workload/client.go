@@ -129,7 +129,7 @@ func (c *Client) dial(ctx context.Context) bool {
 	c.db = redis.NewClient(&redis.Options{
 		Addr: c.target().Addr, Dialer: c.env.Dial, MaxRetries: -1, DialTimeout: min(dialTimeout, c.pingIn), ReadTimeout: c.replyIn, WriteTimeout: c.replyIn,
 		DisableIdentity: true, PoolSize: 1, Protocol: 2, DialerRetries: 1, ContextTimeoutEnabled: true,
-		ReadBufferSize: bufferSize, WriteBufferSize: bufferSize, PipelinePoolSize: -1,
+		ReadBufferSize: bufferSize, WriteBufferSize: bufferSize, PipelinePoolSize: -1, Username: c.env.Login.User, Password: c.env.Login.Password,
 	})
 	c.conn, c.serial = c.db.Conn(), int(c.env.connections.Add(1))
 	pctx, cancel := context.WithTimeout(ctx, c.pingIn)

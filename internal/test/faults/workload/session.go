@@ -74,13 +74,23 @@ func (e *Env) openSession(ctx context.Context, workload string, t Target) *sessi
 	return s
 }
 
-// ping reports whether a primary answers on a new connection.
+// ping logs in on a new connection, and reports whether a primary answers.
 func (s *session) ping() bool {
-	if s.nc.SetDeadline(time.Now().Add(replyTimeout)) != nil || s.send(Cmd("PING")) != nil {
+	if s.nc.SetDeadline(time.Now().Add(replyTimeout)) != nil {
+		return false
+	}
+	if l := s.env.Login; l.User != "" && !s.answers(Cmd("AUTH", l.User, l.Password), "OK") {
+		return false
+	}
+	return s.answers(Cmd("PING"), "PONG") && s.nc.SetDeadline(time.Time{}) == nil
+}
+
+func (s *session) answers(command []any, want string) bool {
+	if s.send(command) != nil {
 		return false
 	}
 	reply, _ := readReply(s.rd)
-	return reply == "PONG" && s.nc.SetDeadline(time.Time{}) == nil
+	return reply == want
 }
 
 func (s *session) close() {

@@ -28,6 +28,9 @@ type Workload interface {
 	Operations() int
 }
 
+// Login is a user and its password. With the zero Login, clients do not log in.
+type Login struct{ User, Password string }
+
 // Env is what the clients of one round share.
 type Env struct {
 	Targets []Target
@@ -44,6 +47,8 @@ type Env struct {
 
 	// Dial opens all connections; by default over TCP.
 	Dial func(ctx context.Context, network, address string) (net.Conn, error)
+	// Login is that of all connections.
+	Login Login
 	// Written counts the acknowledged writes of Clients.
 	Written atomic.Int64
 
