@@ -38,7 +38,7 @@ var (
 		controlPrefix + "acls/", controlPrefix + "ca/", controlPrefix + "deletions/", controlPrefix + "draining/", controlPrefix + "endpoints/",
 		controlPrefix + "imports/", controlPrefix + "operations/", controlPrefix + "parameter-groups/", controlPrefix + "restores/",
 	}
-	copiedOfCluster = []string{"acls/", "creating/", "inherited", "parameters/", "users/", topologyKey}
+	copiedOfCluster = []string{"acls/", "creating/", "export", "inherited", "parameters/", "users/", topologyKey}
 )
 
 // maxEvents is how many of the newest events are copied.
