@@ -31,7 +31,9 @@ type client struct {
 	in         *resp.Reader
 	disconnect context.CancelFunc
 	login      login
-	fileOnly   bool // it wants no stream after the RDB file
+	fileOnly   bool   // it wants no stream after the RDB file
+	listens    bool   // it has announced a port, as every server does
+	lineage    string // of its next history, if it is admitted as an exception
 }
 
 // serve answers the handshake, and then replicates.
@@ -61,9 +63,9 @@ func (c *client) serve(ctx context.Context, nc net.Conn) error {
 		case name == "REPLCONF" && n%2 == 0:
 			err = c.configure(args[1:])
 		case name == "SYNC" && n == 0, name == "PSYNC" && n == 2:
-			if err = c.authorize(ctx, name); err == nil {
+			if err = c.authorize(ctx, name, args[1:]); err == nil {
 				late.Stop()
-				return c.replicate(ctx, args[1:])
+				return c.whileAuthorized(ctx, func() error { return c.replicate(ctx, args[1:]) })
 			}
 		case name == "POST", name == "HOST:": // a browser
 			return nil
@@ -127,6 +129,8 @@ func (c *client) refuse(ctx context.Context, failure error) error {
 func (c *client) configure(options []string) error {
 	for o := range slices.Chunk(options, 2) {
 		switch strings.ToLower(o[0]) {
+		case "listening-port":
+			c.listens = true
 		case "rdb-only":
 			c.fileOnly = o[1] == "1"
 		case "rdb-filter-only":

@@ -101,19 +101,30 @@ func (c Cluster) Stop(ctx context.Context, shard clusterlog.Shard) (*keyspace.Ex
 	return keyspace.ParseExportStop(reply.String()), nil
 }
 
+func (c Cluster) stops(ctx context.Context, shards []clusterlog.Shard) (stops []*keyspace.ExportStop, _ error) {
+	for _, shard := range shards {
+		stop, err := c.Stop(ctx, shard)
+		if err != nil {
+			return nil, err
+		}
+		stops = append(stops, stop)
+	}
+	return stops, nil
+}
+
 // Resume ends a switch, so that all shards accept writes. Without force, it fails and changes nothing if a target may
-// have been promoted, or if no shard is stopped.
+// have been promoted, or if no shard is stopped. Promoted targets stay protected.
 func (c Cluster) Resume(ctx context.Context, shards []clusterlog.Shard, force bool) error {
 	args := []string{"RESUME"}
 	if force {
 		args = append(args, "FORCE")
 	}
+	stops, err := c.stops(ctx, shards)
+	if err != nil {
+		return err
+	}
 	stopped := false
-	for _, shard := range shards {
-		stop, err := c.Stop(ctx, shard)
-		if err != nil {
-			return err
-		}
+	for _, stop := range stops {
 		if stop.Committed() && !force {
 			return fmt.Errorf("%s may have been promoted. %s", stop.Target, committedAdvice)
 		}
@@ -121,6 +132,15 @@ func (c Cluster) Resume(ctx context.Context, shards []clusterlog.Shard, force bo
 	}
 	if !stopped && !force {
 		return errNoStop
+	}
+	if slices.ContainsFunc(stops, (*keyspace.ExportStop).Committed) { // a stop may be the only record of its target
+		err := c.updatePromotions(ctx, func(ps *promotions) error {
+			ps.include(stops...)
+			return nil
+		})
+		if err != nil {
+			return err
+		}
 	}
 	for _, shard := range shards {
 		if _, err := c.export(ctx, shard, args...); err != nil {

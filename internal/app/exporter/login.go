@@ -3,10 +3,13 @@ package exporter
 import (
 	"context"
 	"crypto/tls"
+	"errors"
 	"fmt"
 	"net"
 	"slices"
 	"time"
+
+	"golang.org/x/sync/errgroup"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/app/importer/wire"
@@ -51,9 +54,41 @@ func (c *client) authenticate(ctx context.Context, l login) error {
 	return err
 }
 
-// authorize requires a user who may run PSYNC and read all keys.
-func (c *client) authorize(ctx context.Context, request string) error {
-	err := c.askPrimary(ctx, func(conn *wire.Conn) error {
+// authorize decides about SYNC, or PSYNC with its two arguments.
+func (c *client) authorize(ctx context.Context, request string, psync []string) error {
+	err := c.checkRights(ctx)
+	if err == nil {
+		err = c.admit(ctx, psync)
+	}
+	c.record(audit.Event{Action: "export", Actor: c.login.user(), Command: []string{request}}, err)
+	return err
+}
+
+// whileAuthorized runs a transfer, and disconnects the client if its user loses the right to it.
+func (c *client) whileAuthorized(ctx context.Context, transfer func() error) error {
+	var reviewer errgroup.Group
+	reviewer.Go(func() error {
+		for backoff.Sleep(ctx, reviewEvery) == nil {
+			if err := c.checkRights(ctx); wire.Refused(err) { // an unavailable primary is no reason
+				c.record(audit.Event{Action: "login", Actor: c.login.user()}, err)
+				c.disconnect()
+				return fmt.Errorf("its user may no longer export: %w", err)
+			}
+		}
+		return nil
+	})
+	err := transfer()
+	c.disconnect()
+	revoked := reviewer.Wait()
+	if _, isFatal := errors.AsType[fatal](err); isFatal || revoked == nil {
+		return err
+	}
+	return revoked
+}
+
+// checkRights requires a user who may run PSYNC and read all keys.
+func (c *client) checkRights(ctx context.Context) error {
+	return c.askPrimary(ctx, func(conn *wire.Conn) error {
 		if err := c.login.send(conn); err != nil {
 			return err
 		}
@@ -67,8 +102,6 @@ func (c *client) authorize(ctx context.Context, request string) error {
 		}
 		return err
 	})
-	c.record(audit.Event{Action: "export", Actor: c.login.user(), Command: []string{request}}, err)
-	return err
 }
 
 func localOrCertified(nc net.Conn) bool {
@@ -84,6 +117,8 @@ func (c *client) record(e audit.Event, err error) {
 	if err != nil {
 		if e.Outcome, e.Reason = audit.Failed, respreply.Code(err); wire.Refused(err) {
 			e.Outcome = audit.Denied
+		} else if errors.Is(err, errFinished) {
+			e.Outcome, e.Reason = audit.Denied, "the export has finished"
 		}
 	}
 	c.server.Audit.Record(e)

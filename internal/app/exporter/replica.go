@@ -106,10 +106,11 @@ func checkFitness(in wire.Info, at mark) error {
 	return nil
 }
 
+const receivedBytes = "total_net_repl_input_bytes"
+
 // statsWereReset reports whether a replica's counters cover less than its history, whose offsets start at 0.
 func statsWereReset(in wire.Info) bool {
-	const received = "total_net_repl_input_bytes"
-	return in[received] != "" && in.Int(received) < in.Int("slave_read_repl_offset")
+	return in[receivedBytes] != "" && in.Int(receivedBytes) < in.Int("slave_read_repl_offset")
 }
 
 // marks reads the marks that a replica of a shard publishes.

@@ -36,7 +36,7 @@ type Port struct {
 
 // Server serves replicas.
 type Server struct {
-	Cluster string
+	Cluster Cluster
 	Ports   []Port
 	TLS     func() *tls.Config // nil: plaintext
 	TempDir string
@@ -45,8 +45,9 @@ type Server struct {
 	Audit    *audit.Log
 	Logger   *slog.Logger
 
-	builds, logins *semaphore.Weighted
-	refusals       *rate.Limiter
+	builds, logins   *semaphore.Weighted
+	refusals         *rate.Limiter
+	finishedWarnings *rate.Sometimes
 }
 
 // fatal is an error that ends the export, and not only a connection.
@@ -60,6 +61,7 @@ func (f fatal) Unwrap() error { return f.error }
 func (s *Server) Run(ctx context.Context) error {
 	s.builds, s.logins = semaphore.NewWeighted(1), semaphore.NewWeighted(maxLogins)
 	s.refusals = rate.NewLimiter(1, quickRefusals)
+	s.finishedWarnings = &rate.Sometimes{Interval: time.Minute}
 	g, ctx := errgroup.WithContext(ctx)
 	for _, p := range s.Ports {
 		context.AfterFunc(ctx, func() { _ = p.Listener.Close() })

@@ -12,10 +12,8 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/redoubtdb/redoubt/internal/app/importer/wire"
 	"github.com/redoubtdb/redoubt/internal/base/backoff"
 	"github.com/redoubtdb/redoubt/internal/storage/logread"
-	"github.com/redoubtdb/redoubt/internal/telemetry/audit"
 	"github.com/redoubtdb/redoubt/s3segments"
 	"github.com/redoubtdb/redoubt/wal"
 )
@@ -23,7 +21,7 @@ import (
 const (
 	// markEvery is how often a replica gets a mark, which also serves as the primary's ping.
 	markEvery = 250 * time.Millisecond
-	// reviewEvery is how often the lag is logged, and the login and repairs are checked.
+	// reviewEvery is how often the lag is logged, and the user's rights and repairs are checked.
 	reviewEvery = 10 * time.Second
 )
 
@@ -50,7 +48,6 @@ func (s *stream) run(ctx context.Context, unsent net.Buffers) error {
 		})
 	}
 	every(markEvery, func(context.Context) error { return s.send(nil, nil) })
-	every(reviewEvery, s.reviewLogin)
 	every(reviewEvery, s.reviewProgress)
 	g.Go(s.readAcknowledgements)
 	g.Go(func() error { return s.follow(ctx) })
@@ -107,16 +104,6 @@ func (s *stream) readAcknowledgements() error {
 			}
 		}
 	}
-}
-
-// reviewLogin disconnects a replica whose user or password is no longer valid. An unavailable primary is no reason.
-func (s *stream) reviewLogin(ctx context.Context) error {
-	err := s.askPrimary(ctx, s.login.send)
-	if !wire.Refused(err) {
-		return nil
-	}
-	s.record(audit.Event{Action: "login", Actor: s.login.user()}, err)
-	return err
 }
 
 func (s *stream) reviewProgress(ctx context.Context) error {

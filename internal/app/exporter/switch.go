@@ -52,14 +52,15 @@ type pair struct {
 	shard  clusterlog.Shard
 	target importer.Server
 
-	conn     *wire.Conn // lasts for the whole switch, so a restart of the target fails it
-	marks    marks
-	samples  importer.Samples
-	at       mark
-	keys     int64
-	notes    []string
-	decided  bool // an earlier switch has committed
-	promoted bool // by that switch
+	conn    *wire.Conn // lasts for the whole switch, so a restart of the target fails it
+	marks   marks
+	samples importer.Samples
+	at      mark
+	keys    int64
+	notes   []string
+	decided bool        // an earlier switch has committed
+	state   targetState // since that switch
+	record  promotedTarget
 }
 
 // Run performs the switch. Its error says whether writes are still stopped.
@@ -87,10 +88,16 @@ func (s Switch) Run(ctx context.Context) (r Result, _ error) {
 	if err := within(s.Timeout, (*pair).stop, (*pair).compare, (*pair).commit, (*pair).catchUp); err != nil {
 		return r, fmt.Errorf("not switched: %w. %s", err, giveUp(context.WithoutCancel(ctx), all))
 	}
-	if err := runSteps(ctx, all, (*pair).promote); err != nil {
+	if err := s.protect(ctx, all, false); err != nil {
+		return r, fmt.Errorf("not switched: %w. %s", err, giveUp(context.WithoutCancel(ctx), all))
+	}
+	if err := runStep(ctx, all, (*pair).promote); err != nil {
 		return r, fmt.Errorf("the promotion is not confirmed: %w. %s", err, committedAdvice)
 	}
 	r.Stopped = time.Since(began)
+	if err := s.protect(ctx, all, true); err != nil {
+		return r, fmt.Errorf("the promotion is not confirmed: %w. %s", err, committedAdvice)
+	}
 	for _, p := range all {
 		r.Keys, r.Notes = r.Keys+p.keys, append(r.Notes, p.notes...)
 	}
@@ -99,29 +106,43 @@ func (s Switch) Run(ctx context.Context) (r Result, _ error) {
 	return r, nil
 }
 
+// protect records the targets, so that no exporter syncs them again.
+func (s Switch) protect(ctx context.Context, all []*pair, finished bool) error {
+	return s.updatePromotions(ctx, func(ps *promotions) error {
+		for _, p := range all {
+			p.record.Finished = p.record.Finished || finished
+			p.record.Keys = p.keys
+			ps.protect(p.record)
+		}
+		return nil
+	})
+}
+
 type step func(*pair, context.Context) error
 
-// runSteps runs each step on all unfinished pairs at once, until one fails.
+// runSteps runs each step on the pairs that no earlier switch has promoted, until one fails.
 func runSteps(ctx context.Context, all []*pair, steps ...step) error {
 	for _, do := range steps {
-		errs := make([]error, len(all))
-		var running sync.WaitGroup
-		for i, p := range all {
-			if p.promoted {
-				continue
-			}
-			running.Go(func() {
-				if err := do(p, ctx); err != nil {
-					errs[i] = fmt.Errorf("switch to %v: %w", p.target, err)
-				}
-			})
-		}
-		running.Wait()
-		if err := errors.Join(errs...); err != nil {
+		if err := runStep(ctx, slices.DeleteFunc(slices.Clone(all), (*pair).promoted), do); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// runStep runs a step on some pairs at once.
+func runStep(ctx context.Context, pairs []*pair, do step) error {
+	errs := make([]error, len(pairs))
+	var running sync.WaitGroup
+	for i, p := range pairs {
+		running.Go(func() {
+			if err := do(p, ctx); err != nil {
+				errs[i] = fmt.Errorf("switch to %v: %w", p.target, err)
+			}
+		})
+	}
+	running.Wait()
+	return errors.Join(errs...)
 }
 
 // giveUp resumes writes if that is safe, and describes the outcome.
@@ -154,9 +175,10 @@ func (p *pair) prepare(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if p.decided && promotedFrom(in, stop.History) {
-		p.promoted, p.keys = true, in.Keys()
-		return nil
+	if p.decided {
+		if err := p.takeOver(ctx, stop, in); err != nil || p.promoted() {
+			return err
+		}
 	}
 	if p.marks, err = p.subscribe(ctx, p.shard, p.target); err != nil {
 		return err
@@ -242,6 +264,7 @@ func (p *pair) catchUp(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
+	p.record = promotedTarget{Address: p.target.Address, History: p.at.History, Exporter: primaryOf(in)}
 	return checkFitness(in, p.at)
 }
 
@@ -287,7 +310,10 @@ func (p *pair) resume(ctx context.Context) error {
 var promotion = []string{"REPLICAOF", "NO", "ONE"}
 
 func (p *pair) promote(context.Context) error {
-	if _, err := p.conn.Do(promotion...); err != nil {
+	if p.state == stillPromoted || p.state == restartedAsPrimary {
+		return nil
+	}
+	if _, err := p.conn.Do(promotion...); err != nil || p.state == restartedAsReplica {
 		return err
 	}
 	in, err := p.conn.Info()

@@ -140,7 +140,7 @@ func TestWritesResumeWithoutExporterAndSwitch(t *testing.T) {
 
 // The last write changes no count and no sampled key, so only the target's position shows that it is missing.
 func TestSwitchWaitsForTheLastWrite(t *testing.T) {
-	testenv.Exhaustive(t)
+	testenv.Extended(t)
 	s, server := startSource(t, 1), startTarget(t, testenv.RedisDebian)
 	ours := s.primary()
 	s.serve()
@@ -156,6 +156,7 @@ func TestSwitchWaitsForTheLastWrite(t *testing.T) {
 
 	t.Log("a late key is not taken for a difference")
 	s.says(0, "export --resume-writes")
+	s.says(0, "export --allow-sync --to "+server.addr)
 	link.Heal()
 	server.follow(link.Addr())
 	contains(t, s.switchWith(patience, "STOP", func(net.Conn) {
@@ -165,7 +166,7 @@ func TestSwitchWaitsForTheLastWrite(t *testing.T) {
 }
 
 func TestSwitchThatStillWaitsIsInterruptedNotCanceled(t *testing.T) {
-	testenv.Exhaustive(t)
+	testenv.Extended(t)
 	s, server := startSource(t, 1), startTarget(t, testenv.RedisDebian)
 	s.serve()
 	server.follow(s.addr(0))
@@ -208,6 +209,7 @@ func TestShardedExport(t *testing.T) {
 	}
 
 	s.says(0, "export --resume-writes")
+	s.says(0, "export --allow-sync --to "+theirs[0].addr)
 	theirs[0].follow(s.addr(0))
 	testenv.Start(t, s.Command("reshard", "--shards", "1", "--yes"))
 	s.awaitExit("the cluster is resharding")
@@ -215,7 +217,7 @@ func TestShardedExport(t *testing.T) {
 }
 
 func TestSwitchNeedsAFinalizedUpgrade(t *testing.T) {
-	testenv.Exhaustive(t)
+	testenv.Extended(t)
 	s, server := startSource(t, 0), startTarget(t, testenv.RedisDebian)
 	must(t, s.Shard.BeginLevel(t.Context(), level.Exports-1))
 	_, err := Switch{Shards: []clusterlog.Shard{{Fence: s.Shard}}, Targets: []importer.Server{{Address: server.addr}}}.Run(t.Context())
@@ -223,7 +225,7 @@ func TestSwitchNeedsAFinalizedUpgrade(t *testing.T) {
 }
 
 func TestSnapshotAfterASwitch(t *testing.T) {
-	testenv.Exhaustive(t)
+	testenv.Extended(t)
 	s := startSource(t, 1)
 	s.primary().do("SET k 1; EXPORT STOP id 3600000; EXPORT COMMIT id host:1 history")
 	s.says(0, "snapshot create last")

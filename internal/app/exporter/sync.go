@@ -29,7 +29,7 @@ func (c *client) replicate(ctx context.Context, psync []string) error {
 		var id [20]byte
 		rand.Read(id[:])
 		var err error
-		if h, err = c.histories.begin(hex.EncodeToString(id[:]), c.disconnect); err != nil {
+		if h, err = c.histories.begin(c.lineage+hex.EncodeToString(id[:])[len(c.lineage):], c.disconnect); err != nil {
 			return errors.Join(err, c.refuse(ctx, err))
 		}
 		if err := c.fullSync(ctx, h, len(psync) > 0); err != nil || c.fileOnly {
@@ -74,7 +74,7 @@ func (c *client) fullSync(ctx context.Context, h *history, announce bool) (err e
 	}
 	defer c.server.builds.Release(1)
 
-	at := mark{History: h.id, Cluster: c.server.Cluster, Shard: c.Shard.Number, Target: c.Target.String(), Time: time.Now().UnixMilli()}
+	at := mark{History: h.id, Cluster: c.server.Cluster.Log.Name, Shard: c.Shard.Number, Target: c.Target.String(), Time: time.Now().UnixMilli()}
 	var size int64
 	measure := func(b snapshot.Built) (err error) {
 		size, err = c.Target.WriteFile(io.Discard, b.State, b.Walk)

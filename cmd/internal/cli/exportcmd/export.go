@@ -32,7 +32,7 @@ type options struct {
 	targets []importer.Server
 	timeout time.Duration
 
-	turn, cancel, resume, status, asJSON bool
+	turn, cancel, resume, allow, status, asJSON bool
 }
 
 // New returns `redoubt export`.
@@ -49,6 +49,10 @@ While the export runs, a second command with --switch performs the cutover. It c
 target, stops the cluster's writes, waits for the last of them, compares the two sides and
 promotes the target. Until the promotion, --timeout or --cancel resumes writes. After it,
 only --resume-writes does. A switch needs a finalized upgrade to format level 15.
+
+After a switch, remove replicaof from the target's configuration. Exports of the cluster
+refuse replicas from then on, so that a restart of the target cannot erase it. To start a
+new export, run --allow-sync once with its --to.
 
 ` + exit.Help,
 		Example: `  redoubt export --cluster shop --to redis://127.0.0.1:7000
@@ -67,6 +71,7 @@ only --resume-writes does. A switch needs a finalized upgrade to format level 15
 	f.DurationVar(&o.timeout, "timeout", 30*time.Second, "with --switch: how long writes may be stopped before the promotion")
 	f.BoolVar(&o.cancel, "cancel", false, "cancel a switch that has stopped writes, unless the target may have been promoted")
 	f.BoolVar(&o.resume, "resume-writes", false, "resume writes even after a promotion; the target's writes are not copied back")
+	f.BoolVar(&o.allow, "allow-sync", false, "after a switch: allow a new export to the server in --to, which erases its data")
 	f.BoolVar(&o.status, "status", false, "show whether writes are stopped, and with --to, the target's lag")
 	f.BoolVar(&o.asJSON, "json", false, "with --status: print JSON")
 	o.serving.addFlags(f)
@@ -79,14 +84,16 @@ only --resume-writes does. A switch needs a finalized upgrade to format level 15
 
 // check validates the flags and parses the targets.
 func (o *options) check(cmd *cobra.Command) error {
-	actions := len(slices.DeleteFunc([]bool{o.turn, o.cancel, o.resume, o.status}, func(set bool) bool { return !set }))
+	actions := len(slices.DeleteFunc([]bool{o.turn, o.cancel, o.resume, o.allow, o.status}, func(set bool) bool { return !set }))
 	switch serving := slices.IndexFunc(serveFlags, cmd.Flags().Changed); {
 	case actions > 1:
-		return usage.Errorf(cmd, "use only one of --switch, --cancel, --resume-writes and --status")
+		return usage.Errorf(cmd, "use only one of --switch, --cancel, --resume-writes, --allow-sync and --status")
 	case actions > 0 && serving >= 0:
 		return usage.Errorf(cmd, "--%s belongs to the command that serves the replicas: leave that running, and omit the flag here", serveFlags[serving])
 	case o.turn && len(o.to) == 0:
 		return usage.Errorf(cmd, "specify the server to promote, such as --to redis://new.example.com:6379")
+	case o.allow && len(o.to) == 0:
+		return usage.Errorf(cmd, "specify the server that may be erased, such as --to redis://new.example.com:6379")
 	case !o.turn && cmd.Flags().Changed("timeout"):
 		return usage.Errorf(cmd, "--timeout needs --switch")
 	case o.timeout < time.Second || o.timeout > time.Hour:
@@ -109,7 +116,7 @@ func (o *options) check(cmd *cobra.Command) error {
 func (o *options) run(cmd *cobra.Command, s *target.Session, _ []string) (err error) {
 	ctx, cancel := s.WhileRunning(cmd.Context())
 	defer cancel()
-	serves := !o.turn && !o.cancel && !o.resume && !o.status
+	serves := !o.turn && !o.cancel && !o.resume && !o.allow && !o.status
 	if serves {
 		if s.Log, err = output.NewLogger(cmd.ErrOrStderr(), "info", "text"); err != nil {
 			return err
@@ -129,15 +136,12 @@ func (o *options) run(cmd *cobra.Command, s *target.Session, _ []string) (err er
 		return err
 	case len(shards) > 1 && s.Select(target.AllUnlessFlag).Only:
 		return usage.Errorf(cmd, "an export covers all shards of a sharded cluster: omit --shard")
+	case o.allow:
+		return allowSync(ctx, cmd, c, shards, o.targets)
 	case len(o.targets) > 0 && len(o.targets) != len(shards):
 		return usage.Errorf(cmd, "the cluster has %s: give one --to for each, in order", output.Plural(len(shards), "shard", "shards"))
 	case serves:
-		for _, shard := range shards { // a primary that is too old or unreachable could check no login
-			if _, err := c.Stop(ctx, shard); err != nil {
-				return err
-			}
-		}
-		return o.serving.run(ctx, cmd, s, nodes, shards, o.targets)
+		return o.serving.run(ctx, cmd, s, nodes, c, shards, o.targets)
 	case o.status:
 		return o.printStatus(ctx, cmd.OutOrStdout(), c, shards)
 	case o.turn:
@@ -147,6 +151,16 @@ func (o *options) run(cmd *cobra.Command, s *target.Session, _ []string) (err er
 		_, err = fmt.Fprintln(cmd.OutOrStdout(), "No export stops the cluster's writes now.")
 	}
 	return err
+}
+
+func allowSync(ctx context.Context, cmd *cobra.Command, c exporter.Cluster, shards []clusterlog.Shard, targets []importer.Server) error {
+	if err := c.AllowSync(ctx, shards, targets); err != nil {
+		return err
+	}
+	for _, server := range targets {
+		fmt.Fprintf(cmd.OutOrStdout(), "%v may sync now. Its data is erased as soon as it replicates from the export.\n", server)
+	}
+	return nil
 }
 
 func runSwitch(ctx context.Context, cmd *cobra.Command, s exporter.Switch) error {
@@ -159,6 +173,7 @@ func runSwitch(ctx context.Context, cmd *cobra.Command, s exporter.Switch) error
 		fmt.Fprintln(cmd.ErrOrStderr(), "Note:", note)
 	}
 	_, err = fmt.Fprintf(cmd.OutOrStdout(), "Switched in %v, with %s. Point your applications at the target, and stop the export.\n"+
+		"Remove any replicaof line from the target's configuration, or it restarts as a read-only replica.\n"+
 		"The cluster keeps its data and serves reads, but refuses writes.\n", r.Stopped.Round(time.Millisecond), output.Plural(r.Keys, "key", "keys"))
 	return err
 }

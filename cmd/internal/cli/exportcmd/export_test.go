@@ -19,6 +19,8 @@ func TestUsage(t *testing.T) {
 		"--switch":                     "specify the server",
 		"--cancel --resume-writes":     "only one",
 		"--status --listen a:1":        "leave that running",
+		"--allow-sync":                 "may be erased",
+		"--allow-sync --switch":        "only one",
 		"--timeout 5s":                 "needs --switch",
 		"--switch --to a --timeout 0s": "between 1s and 1h",
 		"--to a --to-version redis-8":  "omit --to-version",

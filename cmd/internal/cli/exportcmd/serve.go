@@ -83,8 +83,12 @@ func listenAddress(flag string, overTLS bool) (host string, port int, _ error) {
 	return host, int(n), nil
 }
 
-func (o *serveOptions) run(ctx context.Context, cmd *cobra.Command, s *target.Session, nodes *observer.Observer, shards []clusterlog.Shard, targets []importer.Server) (err error) {
-	server := &exporter.Server{Cluster: s.Conn.Cluster, TempDir: o.tempDir, DialNode: nodes.DialNode, Logger: s.Log}
+func (o *serveOptions) run(ctx context.Context, cmd *cobra.Command, s *target.Session, nodes *observer.Observer, c exporter.Cluster, shards []clusterlog.Shard, targets []importer.Server) (err error) {
+	protected, err := c.Protected(ctx, shards) // also fails for a primary that is too old or unreachable to check a login
+	if err != nil {
+		return err
+	}
+	server := &exporter.Server{Cluster: c, TempDir: o.tempDir, DialNode: nodes.DialNode, Logger: s.Log}
 	if o.tls.CertFile != "" {
 		if o.tls.CACertFile == "" {
 			o.tls.AuthClients = "no"
@@ -118,6 +122,7 @@ func (o *serveOptions) run(ctx context.Context, cmd *cobra.Command, s *target.Se
 		server.Ports = append(server.Ports, p)
 	}
 	priority.Lower(o.nice)
+	fmt.Fprint(cmd.OutOrStdout(), protectionNotice(protected))
 	announce(cmd, server)
 	if err = server.Run(ctx); errors.Is(err, translate.ErrUnsupported) {
 		return fmt.Errorf("%w\nUse a target that supports it (--to, --to-version), or stop using that feature. Then start the export again", err)

@@ -6,10 +6,12 @@ import (
 	"fmt"
 	"io"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/output"
 	"github.com/redoubtdb/redoubt/internal/app/exporter"
+	"github.com/redoubtdb/redoubt/internal/base/printable"
 	"github.com/redoubtdb/redoubt/internal/storage/clusterlog"
 )
 
@@ -21,9 +23,15 @@ type shardStatus struct {
 	Target  string        `json:"target,omitempty"`
 	Lag     *exporter.Lag `json:"lag,omitempty"`
 	Problem string        `json:"problem,omitempty"` // why the target is not ready for a switch
+	// Protected are the promoted targets of all shards, for whose sake this shard refuses replicas.
+	Protected []string `json:"protected,omitempty"`
 }
 
 func (o *options) printStatus(ctx context.Context, w io.Writer, c exporter.Cluster, shards []clusterlog.Shard) error {
+	protected, err := c.Protected(ctx, shards)
+	if err != nil {
+		return err
+	}
 	var all []shardStatus
 	rows := [][]string{{"SHARD", "WRITES", "TARGET", "LAG"}}
 	for i, shard := range shards {
@@ -31,7 +39,7 @@ func (o *options) printStatus(ctx context.Context, w io.Writer, c exporter.Clust
 		if err != nil {
 			return err
 		}
-		st := shardStatus{Shard: shard.Number, Stopped: stop != nil}
+		st := shardStatus{Shard: shard.Number, Stopped: stop != nil, Protected: protected}
 		if stop.Committed() {
 			st.Target = stop.Target
 		} else if stop != nil {
@@ -50,7 +58,20 @@ func (o *options) printStatus(ctx context.Context, w io.Writer, c exporter.Clust
 	if o.asJSON {
 		return output.JSON(w, all)
 	}
-	return output.Table(w, rows)
+	if err := output.Table(w, rows); err != nil {
+		return err
+	}
+	_, err = fmt.Fprint(w, protectionNotice(protected))
+	return err
+}
+
+// protectionNotice returns a line about promoted targets, if there are any.
+func protectionNotice(addresses []string) string {
+	if len(addresses) == 0 {
+		return ""
+	}
+	return fmt.Sprintf("Protected since a switch: %s. A replica can sync only after `redoubt export --allow-sync --to <its URL>`.\n",
+		printable.Line(strings.Join(addresses, ", ")))
 }
 
 func (st shardStatus) row() []string {
