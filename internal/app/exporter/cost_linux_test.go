@@ -21,7 +21,7 @@ func (s *source) procFile(name string) string {
 }
 
 func TestExporterYieldsToNodes(t *testing.T) {
-	testenv.Exhaustive(t)
+	testenv.Extended(t)
 	s := startSource(t, 1)
 	s.exporter = testenv.Start(t, s.Command("export", "--listen", s.addr(0)))
 	s.awaitLog("send REPLICAOF")

@@ -34,7 +34,7 @@ func TestRefusalsAreThrottled(t *testing.T) {
 }
 
 func TestTargetThatDropsACommandIsNotReady(t *testing.T) {
-	testenv.Exhaustive(t)
+	testenv.Extended(t)
 	dir := t.TempDir()
 	s, server := startSource(t, 1), startTarget(t, testenv.Valkey9, "--dir", dir, "--rename-command", "SETRANGE", "other")
 	s.serve()
@@ -57,7 +57,7 @@ func TestTargetThatDropsACommandIsNotReady(t *testing.T) {
 }
 
 func TestDatabasesAreCountedWithoutCONFIG(t *testing.T) {
-	testenv.Exhaustive(t)
+	testenv.Extended(t)
 	server := startTarget(t, testenv.RedisDebian, "--databases", "5", "--rename-command", "CONFIG", "other")
 	if got, err := Inspect(t.Context(), importer.Server{Address: server.addr}); err != nil || got.Databases != 5 {
 		t.Errorf("%d databases, %v", got.Databases, err)
@@ -65,7 +65,7 @@ func TestDatabasesAreCountedWithoutCONFIG(t *testing.T) {
 }
 
 func TestSwitchNamesWhatTheTargetLacks(t *testing.T) {
-	testenv.Exhaustive(t)
+	testenv.Extended(t)
 	s, server := startSource(t, 1), startTarget(t, testenv.RedisDebian)
 	s.primary().do("FT.CREATE docs SCHEMA title TEXT; FUNCTION LOAD", "#!lua name=vk\nredis.register_function('f', function() return server.call('ping') end)")
 	s.serve()
@@ -74,7 +74,7 @@ func TestSwitchNamesWhatTheTargetLacks(t *testing.T) {
 }
 
 func TestReplicationContinuesWithoutS3(t *testing.T) {
-	testenv.Exhaustive(t)
+	testenv.Extended(t)
 	s, server := startSource(t, 1), startTarget(t, testenv.RedisDebian)
 	s.serve()
 	server.follow(s.addr(0))

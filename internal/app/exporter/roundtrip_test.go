@@ -185,7 +185,7 @@ func (s *source) writeWhileLagging(build testenv.RedisBuild, server peer) {
 
 // A pending entry in each block makes Redis end the logged form of these trims early.
 func TestTrimOfAcknowledgedEntries(t *testing.T) {
-	testenv.Exhaustive(t)
+	testenv.Extended(t)
 	s, server := startSource(t, 1), startTarget(t, testenv.Redis8)
 	ours := s.primary()
 	s.serve("--to", server.addr)

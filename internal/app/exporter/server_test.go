@@ -67,7 +67,7 @@ func (l distantListener) Accept() (net.Conn, error) {
 func (distantConn) RemoteAddr() net.Addr { return &net.TCPAddr{IP: net.IPv4(192, 0, 2, 1), Port: 1} }
 
 func TestOpenClusterIsNotExportedToOtherHosts(t *testing.T) {
-	testenv.Exhaustive(t)
+	testenv.Extended(t)
 	s := startSource(t, 1)
 	l, err := net.Listen("tcp", s.addr(0))
 	must(t, err)
@@ -109,7 +109,7 @@ func TestStalledReplicaAndRevokedUser(t *testing.T) {
 }
 
 func TestExportStopsAtWhatTheTargetCannotHold(t *testing.T) {
-	testenv.Exhaustive(t)
+	testenv.Extended(t)
 	s, server := startSource(t, 1), startTarget(t, testenv.RedisDebian, "--databases", "4")
 	for _, tt := range []struct{ write, inStream, inFile string }{
 		{"JSON.SET doc $ 1", `JSON.SET, on key "doc"`, `a JSON document, in key "doc"`},
