@@ -145,7 +145,7 @@ func (n *Node) readSegments(ctx context.Context) error {
 		n.log.Info("catching up from segments", "from", n.engine.Position().Seq+1, "to", st.Sealed.Seq)
 	}
 	_, err = n.segments.Read(ctx, n.engine.Position(), st.Sealed.Seq, func(e *wal.Entry) error { return n.apply(ctx, e) })
-	if err != nil && standby && ctx.Err() == nil && !final(err) && !s3segments.Unreadable(err) {
+	if err != nil && standby && ctx.Err() == nil && !final(err) && !s3segments.MissingOrDamaged(err) {
 		n.log.Warn("cannot read the standby's segments, retrying", "err", err)
 		return pause(ctx, time.Second)
 	}

@@ -45,6 +45,10 @@ func (n *Node) loadData(ctx context.Context) error {
 // final reports errors that time does not cure (a newer format, damage, a key that cannot be had):
 // the node stops and says so.
 func final(err error) bool {
+	// The log before an unreadable snapshot may be gone, but is not needed once that snapshot returns.
+	if s3segments.Classify(err) == s3segments.FaultUnreadable && !errors.Is(err, snapshot.ErrOtherHistory) {
+		return false
+	}
 	for _, target := range []error{
 		snapshot.ErrDataLeft, s3segments.ErrNotOwner, wal.ErrNewerFormat, wal.ErrCorrupt, wal.ErrChain, wal.ErrGap, wal.ErrEpoch, command.ErrBadEffect,
 		snapshot.ErrNewerFormat, snapshot.ErrOtherHistory, s3segments.ErrMissing, s3segments.ErrNoConditions,

@@ -2,7 +2,6 @@ package s3segments
 
 import (
 	"context"
-	"errors"
 
 	"github.com/redoubtdb/redoubt/wal"
 )
@@ -19,7 +18,7 @@ func (s *Shard) CheckSegment(ctx context.Context, info SegmentInfo) error {
 // verify is CheckSegment. It calls visit with the position before the first entry, and after each one.
 func (s *Shard) verify(ctx context.Context, info SegmentInfo, visit func(wal.Position)) (*Verified, error) {
 	body, err := s.store.Get(ctx, info.Key)
-	if errors.Is(err, ErrNotFound) || errors.Is(err, ErrDamaged) {
+	if Classify(err) == FaultDamaged {
 		return nil, &DamagedError{info.Key, err}
 	}
 	if err != nil {

@@ -24,6 +24,11 @@
 // The head holds a reference to a spilled entry, and only the reference counts toward the head's limit.
 // Sealing writes the full entry, so a segment is self-contained and the spill becomes garbage.
 //
+// # Failed reads
+//
+// Classify tells a damaged object from an unreadable one and from an outage, and Fault says what each allows.
+// An object is unreadable if it is archived, or if it keeps failing between successful reads of another object.
+//
 // # Segment format
 //
 //	segment = header, block..., index, [filter], trailer

@@ -13,6 +13,8 @@ var (
 	// ErrDamaged: what S3 serves does not have the checksum that S3 keeps of the
 	// object, however often it is asked. It also matches wal.ErrCorrupt.
 	ErrDamaged = errors.New("s3segments: object is damaged")
+	// ErrUnreadable: S3 does not deliver an object, although it delivers others. An *UnreadableError names it.
+	ErrUnreadable = errors.New("s3segments: object is unreadable")
 	// ErrMissing: entries are in no segment. A *MissingError names them.
 	ErrMissing = errors.New("s3segments: entries are in no segment")
 	// ErrStopped: the Sealer does not run any more.

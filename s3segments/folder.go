@@ -33,7 +33,7 @@ func (s *Shard) PathTo(ctx context.Context, infos []SegmentInfo, down uint64, en
 				continue
 			}
 			h, err := s.Header(ctx, info)
-			if Unreadable(err) {
+			if MissingOrDamaged(err) {
 				continue
 			}
 			if err != nil {

@@ -67,14 +67,14 @@ func FirstShared(infos []SegmentInfo) uint64 {
 // one that holds what its successor's holds. Only of segments that overlap is
 // anything read, so it takes as long as there are such.
 //
-// A segment that is gone by now or damaged is passed over: whoever needs it will say
+// A segment that is gone by now, damaged or unreadable is passed over: whoever needs it will say
 // so. Errors: wal.ErrNewerFormat, those of S3.
 func (s *Shard) FindFork(ctx context.Context, infos []SegmentInfo) (*Fork, error) {
 	for _, o := range overlaps(infos) {
 		var at [2]wal.Position
 		for i, info := range []SegmentInfo{o.a, o.b} {
 			var err error
-			if at[i], err = s.PositionAt(ctx, info, o.seq); Unreadable(err) {
+			if at[i], err = s.PositionAt(ctx, info, o.seq); Classify(err).OfObject() {
 				// Others were to be compared with it.
 				return s.FindFork(ctx, slices.DeleteFunc(slices.Clone(infos), func(i SegmentInfo) bool { return i.Key == info.Key }))
 			} else if err != nil {
@@ -88,12 +88,6 @@ func (s *Shard) FindFork(ctx context.Context, infos []SegmentInfo) (*Fork, error
 	return nil, nil
 }
 
-// Unreadable tells errors that say that an object is gone or damaged.
-func Unreadable(err error) bool {
-	var d *DamagedError
-	return errors.Is(err, ErrNotFound) || errors.As(err, &d)
-}
-
 // PositionAt is the place in the log after entry seq, as a segment has it that holds
 // the entry or begins after it. At the segment's ends this takes its header alone.
 // Errors: ErrNotFound, *DamagedError, wal.ErrNewerFormat, those of S3.
@@ -103,6 +97,13 @@ func (s *Shard) PositionAt(ctx context.Context, info SegmentInfo, seq uint64) (w
 		return none, fmt.Errorf("segment %s does not hold entry %d", info.Key, seq)
 	}
 	h, err := s.Header(ctx, info)
+	if errors.Is(err, ErrUnreadable) && seq == info.Last { // stores keep the metadata apart from the content
+		o, headErr := s.store.Head(ctx, info.Key)
+		if end, ok := o.Position(); ok && end.Seq == seq {
+			return end, nil
+		}
+		err = cmp.Or(headErr, err)
+	}
 	switch {
 	case err != nil:
 		return none, err

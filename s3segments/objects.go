@@ -47,6 +47,14 @@ func (o ObjectInfo) Same(other ObjectInfo) bool {
 	return o.Key == other.Key && o.Size == other.Size && o.ETag == other.ETag && o.LastModified.Equal(other.LastModified)
 }
 
+// Position returns the place in the log at which a segment or a snapshot's file ends, if its metadata has that.
+func (o ObjectInfo) Position() (p wal.Position, ok bool) {
+	if _, err := fmt.Sscanf(o.Metadata["position"], "seq %d epoch %d chain %x", &p.Seq, &p.Epoch, &p.Chain); err != nil {
+		return wal.Position{}, false
+	}
+	return p, true
+}
+
 // PutOptions tunes Put and PutFile.
 type PutOptions struct {
 	// IfNoneMatch makes the Put fail with ErrExists if there is another object
@@ -187,14 +195,14 @@ func sameBytes(body, want io.Reader) (bool, error) {
 	}
 }
 
-// Get reads a whole object. Errors: ErrNotFound, ErrDamaged.
+// Get reads a whole object. Errors: ErrNotFound, ErrDamaged, ErrUnreadable.
 func (s *Store) Get(ctx context.Context, key string) ([]byte, error) {
 	b, _, err := s.get(ctx, key, nil, nil)
 	return b, err
 }
 
 // GetRange reads n bytes of an object from offset, fewer at its end. Errors:
-// ErrNotFound, ErrDamaged.
+// ErrNotFound, ErrDamaged, ErrUnreadable.
 func (s *Store) GetRange(ctx context.Context, key string, offset, n int64) ([]byte, error) {
 	return s.GetRangeInto(ctx, key, offset, n, nil)
 }
@@ -217,7 +225,7 @@ const maxMismatches = 3
 
 func (s *Store) get(ctx context.Context, key string, byteRange *string, spare []byte) (body []byte, info ObjectInfo, err error) {
 	mismatches := 0
-	err = s.do(ctx, "GetObject", key, 0, func(ctx context.Context, a *attempt) error {
+	err = s.read(ctx, objectRead{opGet, key, aws.ToString(byteRange)}, func(ctx context.Context, a *attempt) error {
 		out, err := s.cli.GetObject(ctx, &s3.GetObjectInput{Bucket: &s.bucket, Key: s.key(key), Range: byteRange})
 		if err != nil {
 			return answer(err)
@@ -280,9 +288,9 @@ func readBody(r io.Reader, length *int64, spare []byte) ([]byte, error) {
 	return b, nil
 }
 
-// Head describes an object, with its metadata. Errors: ErrNotFound.
+// Head describes an object, with its metadata. Errors: ErrNotFound, ErrUnreadable.
 func (s *Store) Head(ctx context.Context, key string) (info ObjectInfo, err error) {
-	err = s.do(ctx, "HeadObject", key, 0, func(ctx context.Context, _ *attempt) error {
+	err = s.read(ctx, objectRead{op: opHead, key: key}, func(ctx context.Context, _ *attempt) error {
 		out, err := s.cli.HeadObject(ctx, &s3.HeadObjectInput{Bucket: &s.bucket, Key: s.key(key)})
 		if isBare404(err) {
 			return s.missing(ctx, key)

@@ -16,7 +16,7 @@ import (
 // position after the last entry that fn took. Segments ahead are fetched in
 // parallel meanwhile, within a bound of bytes.
 //
-// A segment that is damaged or gone is replaced by others that hold the same
+// A segment that is damaged, unreadable or gone is replaced by others that hold the same
 // entries, if there are any. Errors: *MissingError; *DamagedError; wal.ErrChain
 // when from is of another history; wal.ErrNewerFormat; those of S3; an error of
 // fn, as it is.
@@ -33,7 +33,7 @@ func (s *Shard) Read(ctx context.Context, from wal.Position, to uint64, fn func(
 		refused = fn(e)
 		return refused
 	})
-	if refused != nil || !errors.Is(err, ErrMissing) && !Unreadable(err) {
+	if refused != nil || !errors.Is(err, ErrMissing) && !Classify(err).OfObject() {
 		return pos, err
 	}
 	// A segment that begins further back may hold the same entries.
@@ -55,11 +55,11 @@ func (s *Shard) ReadSegments(ctx context.Context, infos []SegmentInfo, from wal.
 			return pos, errors.Join(damage, err)
 		}
 		pos, err = s.readChain(ctx, chain, pos, to, fn)
-		var d *DamagedError
-		if !errors.As(err, &d) {
+		key := faultyKey(err) // fn may have read other objects
+		if !slices.ContainsFunc(chain, func(i SegmentInfo) bool { return i.Key == key }) {
 			return pos, err
 		}
-		rest := slices.DeleteFunc(slices.Clone(infos), func(i SegmentInfo) bool { return i.Key == d.Key })
+		rest := slices.DeleteFunc(slices.Clone(infos), func(i SegmentInfo) bool { return i.Key == key })
 		if _, cerr := Chain(rest, pos.Seq+1, to); cerr != nil {
 			return pos, errors.Join(damage, err)
 		}
@@ -128,7 +128,7 @@ func (s *Shard) fetch(ctx context.Context, chain []SegmentInfo, budget *semaphor
 			defer close(f.done)
 			defer slots.Release(s.slotsOf(info))
 			f.body, f.err = s.store.Get(ctx, info.Key)
-			if errors.Is(f.err, ErrNotFound) || errors.Is(f.err, ErrDamaged) {
+			if Classify(f.err) == FaultDamaged {
 				f.err = &DamagedError{info.Key, f.err}
 			}
 			return nil

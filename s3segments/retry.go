@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"math/rand/v2"
 	"net"
 	"net/http"
@@ -60,14 +61,44 @@ func (a *attempt) end() {
 	a.cancel(nil)
 }
 
+type attemptFunc = func(context.Context, *attempt) error
+
+// request is an operation with its limits.
+type request struct {
+	op, what string
+	size     int64 // bytes that an attempt sends
+	attempts int
+	probe    bool // it neither begins nor ends an Outage
+	try      attemptFunc
+}
+
+// cutConnection hides that a request has ended with an EOF, which a decoder would take for the end of a truncated object.
+type cutConnection struct{ error }
+
+func (e cutConnection) Is(target error) bool {
+	return target != io.EOF && target != io.ErrUnexpectedEOF && errors.Is(e.error, target)
+}
+
+func (e cutConnection) As(target any) bool { return errors.As(e.error, target) }
+
 // do runs f until it succeeds, fails for good, or has used up its attempts.
 // size is how many bytes an attempt sends. The error says what was being done,
 // and wraps the last attempt's.
-func (s *Store) do(ctx context.Context, op, what string, size int64, f func(context.Context, *attempt) error) error {
+func (s *Store) do(ctx context.Context, op, what string, size int64, f attemptFunc) error {
+	failed, err := s.retry(ctx, request{op: op, what: what, size: size, attempts: s.attempts, try: f})
+	if failed {
+		s.outageGoesOn(errors.Unwrap(err), true)
+	}
+	return err
+}
+
+// retry is do without the warning of an outage. failed is set if the last attempt has had no answer, and ctx has not ended.
+func (s *Store) retry(ctx context.Context, r request) (failed bool, _ error) {
+	op, what := r.op, r.what
 	for n := 1; ; n++ {
-		actx, a := newAttempt(ctx, s.timeout+transferTime(size))
+		actx, a := newAttempt(ctx, s.timeout+transferTime(r.size))
 		start := time.Now()
-		err := f(actx, a)
+		err := r.try(actx, a)
 		timedOut := context.Cause(actx) == errNoAnswer
 		a.end()
 		if sdk, ok := err.(*smithy.OperationError); ok {
@@ -77,27 +108,31 @@ func (s *Store) do(ctx context.Context, op, what string, size int64, f func(cont
 		if errors.As(err, &unsigned) {
 			err = unsigned // what the SDK was doing with them is of no interest
 		}
-		err = named(err)
+		if err = named(err); errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
+			err = cutConnection{err}
+		}
 		if timedOut && err != nil {
 			err = fmt.Errorf("%w (%v): %w", errNoAnswer, time.Since(start).Round(time.Millisecond), err)
 		}
 		if errors.Is(err, errHeldBack) {
-			return fmt.Errorf("%s %s: %w", op, what, err)
+			return false, fmt.Errorf("%s %s: %w", op, what, err)
 		}
 		if err == nil || isAnswer(err) {
 			var fault error
-			if errors.Is(err, ErrDamaged) {
+			if errors.Is(err, ErrDamaged) || isArchived(err) {
 				fault = err
 			}
 			s.metrics.Request(op, time.Since(start), fault)
-			s.outageEnds()
-			if err != nil {
-				return fmt.Errorf("%s %s: %w", op, what, err)
+			if !r.probe {
+				s.outageEnds()
 			}
-			return nil
+			if err != nil {
+				return false, fmt.Errorf("%s %s: %w", op, what, err)
+			}
+			return false, nil
 		}
 		if ctx.Err() != nil {
-			return fmt.Errorf("%s %s: %w", op, what, errors.Join(context.Cause(ctx), err))
+			return false, fmt.Errorf("%s %s: %w", op, what, errors.Join(context.Cause(ctx), err))
 		}
 		s.metrics.Request(op, time.Since(start), err)
 		again := retryable(err)
@@ -105,14 +140,15 @@ func (s *Store) do(ctx context.Context, op, what string, size int64, f func(cont
 			again = s.keys.refused(ctx, start) || again
 			err = s.keys.explain(err)
 		}
-		last := n == s.attempts || !again
-		s.outageGoesOn(err, last)
-		if last {
-			return fmt.Errorf("%s %s (attempt %d): %w", op, what, n, err)
+		if !r.probe {
+			s.outageGoesOn(err, false)
+		}
+		if n == r.attempts || !again {
+			return true, fmt.Errorf("%s %s (attempt %d): %w", op, what, n, err)
 		}
 		s.log.Debug("s3 request failed, retrying", "op", op, "object", what, "attempt", n, "err", err)
 		if cause := backoff.Sleep(ctx, s.backoff.after(n)); cause != nil {
-			return fmt.Errorf("%s %s: %w", op, what, errors.Join(cause, err))
+			return false, fmt.Errorf("%s %s: %w", op, what, errors.Join(cause, err))
 		}
 	}
 }
@@ -120,7 +156,7 @@ func (s *Store) do(ctx context.Context, op, what string, size int64, f func(cont
 // isAnswer reports an error that is the answer to the request: S3 is there, and
 // asking again gives the same.
 func isAnswer(err error) bool {
-	return errors.Is(err, ErrExists) || errors.Is(err, ErrNotFound) || errors.Is(err, ErrDamaged) || errors.Is(err, errNoUpload) ||
+	return Classify(err).OfObject() || isArchived(err) || errors.Is(err, ErrExists) || errors.Is(err, errNoUpload) ||
 		errors.Is(err, errConflict) || errors.Is(err, errRange)
 }
 

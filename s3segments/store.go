@@ -117,6 +117,7 @@ type Store struct {
 	log      *slog.Logger
 	metrics  Observer
 	outage   outage
+	suspects suspects
 }
 
 // OpenStore prepares a Store. It makes no request to S3, so it works while

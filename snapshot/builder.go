@@ -150,8 +150,8 @@ func (b builder) buildFrom(ctx context.Context, base *candidate, o order, verify
 		return st, nil
 	}
 	// A merge relies on the base before it has checked it, so a damaged base can cause any error.
-	if base != nil && ctx.Err() == nil && !errors.Is(err, ErrDamaged) {
-		if cause := b.inspect(ctx, *base); errors.Is(cause, ErrDamaged) || errors.Is(cause, ErrNewerFormat) {
+	if base != nil && ctx.Err() == nil && !base.isCause(err) {
+		if cause := b.inspect(ctx, *base); base.isCause(cause) || errors.Is(cause, ErrNewerFormat) {
 			return nil, cause
 		}
 	}

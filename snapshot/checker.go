@@ -142,8 +142,8 @@ func (c *Checker) base(ctx context.Context) (seq uint64, from string, err error)
 	from = "the start of the log"
 	for name, o := range manifests {
 		m, err := c.manifest(ctx, name, o)
-		if errors.Is(err, ErrNotFound) {
-			continue // removed since it was listed
+		if errors.Is(err, ErrNotFound) || isUnreadable(err) {
+			continue // removed since it was listed, or to be read again next time
 		}
 		if err != nil {
 			return 0, "", err
@@ -175,23 +175,35 @@ func (c *Checker) manifest(ctx context.Context, name string, o s3segments.Object
 
 // ReadOne reads one of the segments that the last Look found to be needed: one that it
 // has not read as it is now, or else the one that was read the longest ago. The next Look
-// does without those that are damaged. Errors: those of S3.
+// does without those that are damaged or unreadable. Errors: those of S3.
 func (c *Checker) ReadOne(ctx context.Context) error {
 	c.forget()
-	s, ok := nextToRead(c.needed, c.read)
-	if !ok {
-		return nil
+	for _, s := range c.needed { // the report must end soon after its cause, however long the log is
+		if !isUnreadable(c.read[s.Key].damage) {
+			continue
+		}
+		if err := c.readSegment(ctx, s); err != nil {
+			return err
+		} else if c.read[s.Key].damage != nil {
+			break
+		}
 	}
+	if s, ok := nextToRead(c.needed, c.read); ok {
+		return c.readSegment(ctx, s)
+	}
+	return nil
+}
+
+func (c *Checker) readSegment(ctx context.Context, s s3segments.SegmentInfo) error {
 	turn := uint64(1)
 	for _, r := range c.read {
 		turn = max(turn, r.turn+1)
 	}
 	err := c.check(ctx, s)
-	var damaged *s3segments.DamagedError
 	switch {
 	case errors.Is(err, wal.ErrNewerFormat):
 		err = nil // not for this program to judge
-	case err != nil && !errors.As(err, &damaged):
+	case Classify(err) == s3segments.FaultOutage:
 		return fmt.Errorf("check the log of shard %d: %w", c.n, err)
 	}
 	c.read[s.Key] = segmentRead{s.Size, s.LastModified, turn, err}

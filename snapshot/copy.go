@@ -174,7 +174,7 @@ func (c Copy) download(ctx context.Context, f File, w io.Writer, p *meter) error
 
 // Bases returns the snapshots from which a shard's log continues, up to an entry, the furthest first. Error: ErrNewerFormat.
 func Bases(ctx context.Context, r *Repo, shard int, upTo uint64) (bases []*Manifest, err error) {
-	all, err := r.candidates(ctx, shard, upTo)
+	all, err := r.loadable(ctx, shard, upTo)
 	for _, c := range all {
 		bases = append(bases, c.manifest)
 	}

@@ -41,7 +41,7 @@ func (r Reader) BuildCurrent(ctx context.Context, temp string, check, use func(B
 
 // LastRepair names the newest snapshot by which a repair has replaced the shard's data, or returns "". Names sort by time.
 func (r Reader) LastRepair(ctx context.Context) (name string, _ error) {
-	repairs, err := r.Repo.listIn(ctx, prefix+repairsOf(r.Source.Shard), func(string) bool { return true })
+	repairs, err := r.Repo.repairs(ctx, r.Source.Shard)
 	for _, c := range partsOf(repairs, r.Source.Shard) {
 		if c.manifest.Supersedes {
 			name = max(name, c.manifest.Name)

@@ -1,6 +1,7 @@
 package snapshot
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -16,7 +17,11 @@ import (
 func (r *Repo) markDamaged(ctx context.Context, listing damage.Listing, all []Summary) error {
 	found, err := listing.Snapshots(ctx, r.store)
 	for _, f := range found {
-		if i := slices.IndexFunc(all, func(s Summary) bool { return s.Name == f.Snapshot }); i >= 0 {
+		switch i := slices.IndexFunc(all, func(s Summary) bool { return s.Name == f.Snapshot }); {
+		case i < 0:
+		case f.Unreadable:
+			all[i].Damage = cmp.Or[error](all[i].Damage, &s3segments.UnreadableError{Key: f.Key, Reason: f.Problem})
+		default:
 			all[i].Damage = fmt.Errorf("%w: %v", ErrDamaged, f)
 		}
 	}
@@ -46,6 +51,9 @@ func (s reachSearch) afterDamage(ctx context.Context, records damage.Listing) (b
 		}
 	}
 	all, err := s.snapshots()
+	if err == nil {
+		all, err = l.repo.withStandIns(ctx, all, l.shard)
+	}
 	for _, c := range partsOf(slices.DeleteFunc(slices.Clone(all), func(s Summary) bool { return s.Damage == nil }), l.shard) {
 		if c.manifest.Supersedes { // nothing earlier leads past it
 			begin = max(begin, c.shard.Position.Seq+1)
@@ -70,7 +78,7 @@ func (l *shardLog) stillBroken(ctx context.Context, f damage.Finding) (bool, err
 	return len(s3segments.Holes(infos, f.First, f.Last)) > 0, err
 }
 
-// CheckFiles downloads a snapshot's files and compares their SHA-256. It needs no key. Error: ErrDamaged.
+// CheckFiles downloads a snapshot's files and compares their SHA-256. It needs no key. Errors: ErrDamaged, s3segments.ErrUnreadable.
 func CheckFiles(ctx context.Context, r *Repo, m *Manifest) error {
 	return errors.Join(r.inspect(ctx, m, false, newMeter(nil)))
 }
@@ -125,7 +133,7 @@ func CleanedUpTo(ctx context.Context, r *Repo, shard int) (uint64, error) {
 	plans, err := r.objects(ctx, gcPrefix)
 	for _, o := range slices.Backward(plans) {
 		b, err := r.store.Get(ctx, o.Key)
-		if err != nil && !isDamage(err) {
+		if Classify(err) == s3segments.FaultOutage {
 			return 0, err
 		}
 		var p struct{ Shards []PlanShard }

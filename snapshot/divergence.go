@@ -164,7 +164,7 @@ func (t divergedShard) beyond(ctx context.Context) (*Recovered, error) {
 		return nil, err
 	}
 	rec.giveUp(&p.Stored, p.State, whyDiverged)
-	all, err := r.List(ctx)
+	all, err := RequireReadable(r.List(ctx))
 	if err != nil {
 		return nil, err
 	}

@@ -120,7 +120,7 @@ func (i *inventory) mayGo(c checked) bool {
 
 // retains tells whether the retention needs a snapshot.
 func (i *inventory) retains(m *Manifest) bool {
-	return slices.ContainsFunc(i.shards, func(s shardInventory) bool { return s.retained.has(m) })
+	return slices.ContainsFunc(i.shards, func(s shardInventory) bool { return s.retained.has(m) || s.held.has(m) })
 }
 
 // pins tells whether a move of slots needs a snapshot.
@@ -162,6 +162,7 @@ type shardInventory struct {
 	rescued  []s3segments.ObjectInfo // see package rescue
 	retained *retained               // nil: there is no retention
 	pinned   *retained               // nil: no move reads the shard's log
+	held     *retained               // in case unreadable snapshots return; nil: there are none
 }
 
 // decide makes a plan that keeps the newest keep good snapshots of each shard and everything
@@ -226,7 +227,7 @@ func (p *Plan) sortSnapshots(inv inventory, keep int) []*Manifest {
 		}
 		switch {
 		case s.other:
-		case s.err != nil && inv.automated && inv.mayGo(s) && len(newer) >= keep:
+		case s.err != nil && !isUnreadable(s.err) && inv.automated && inv.mayGo(s) && len(newer) >= keep:
 			p.Remove = append(p.Remove, planned(s.Manifest, "damaged, and newer ones are good"))
 		case s.err != nil:
 			p.Damaged = append(p.Damaged, fmt.Sprintf("%s: %v", s.Name, s.err))
@@ -311,13 +312,7 @@ func (s *shardInventory) floor(kept []*Manifest) uint64 {
 // shardLog plans to delete what of a shard's log nobody needs.
 func (p *Plan) shardLog(s shardInventory, kept []*Manifest, before, spilled time.Time, minLog int64) error {
 	needed := s.floor(kept)
-	floor := needed
-	if s.retained != nil {
-		floor = min(floor, s.retained.after)
-	}
-	if s.pinned != nil {
-		floor = min(floor, s.pinned.after)
-	}
+	floor := min(needed, s.retained.floor(), s.pinned.floor(), s.held.floor())
 	p.Shards = append(p.Shards, PlanShard{Shard: s.shard, Sealed: s.sealed, Floor: floor})
 	// A segment past the sealed pointer may be about to be pointed to.
 	below, size := s3segments.SegmentsBelow(s.segments, min(floor, s.sealed)), int64(0)
@@ -338,7 +333,7 @@ func (p *Plan) shardLog(s shardInventory, kept []*Manifest, before, spilled time
 		return fmt.Errorf("shard %d: the log after the oldest kept snapshot is incomplete, so nothing is deleted: %w", s.shard, err)
 	}
 	for _, seg := range orphans {
-		p.Delete = append(p.Delete, PlanObject{seg.Key, seg.Size, "its entries are in other segments"})
+		p.Delete = append(p.Delete, PlanObject{seg.Key, seg.Size, whyRedundant})
 	}
 	for _, o := range s.rescued {
 		if rescue.Obsolete(o.Key, s.sealed) && o.LastModified.Before(spilled) {

@@ -75,6 +75,9 @@ func (r *Repo) PlanGC(ctx context.Context, o GCOptions) (*Plan, error) {
 		if err == nil && o.Quick {
 			intact, err = r.confirm(ctx, plan.foundations(inv), read, newMeter(o.Progress))
 		}
+		if err == nil && intact {
+			err = r.spareLastCopies(ctx, plan, inv)
+		}
 		if err != nil {
 			return nil, fmt.Errorf("plan a clean-up: %w", err)
 		}
@@ -174,7 +177,7 @@ func (r *Repo) objects(ctx context.Context, prefix string) (found []s3segments.O
 	return found, err
 }
 
-// inspect looks at the files of a snapshot; damage is what is wrong with them.
+// inspect looks at the files of a snapshot; damage is what is wrong with them: ErrDamaged or s3segments.ErrUnreadable.
 func (r *Repo) inspect(ctx context.Context, m *Manifest, quick bool, p *meter) (damage, err error) {
 	for i := range m.Shards {
 		s := &m.Shards[i]
@@ -186,6 +189,9 @@ func (r *Repo) inspect(ctx context.Context, m *Manifest, quick bool, p *meter) (
 		}
 		if err != nil && isDamage(err) {
 			return fmt.Errorf("%w: shard %d (%s): %w", ErrDamaged, s.Shard, r.store.URL(s.RDB.Key), err), nil
+		}
+		if isUnreadable(err) {
+			return err, nil
 		}
 		if err != nil {
 			return nil, fmt.Errorf("check snapshot %s: %w", m.Name, err)
@@ -223,7 +229,16 @@ func (r *Repo) shardInventory(ctx context.Context, shard int, o GCOptions, inv i
 	if s.pinned, err = pinned(ctx, shard, head, sound); err != nil {
 		return s, err
 	}
-	claims, err := r.claims(ctx, shard, head, sound)
+	claiming, err := r.ifAllReturn(ctx, inv.snapshots, shard)
+	if claiming == nil {
+		claiming = sound
+	} else {
+		s.held, err = l.heldFor(ctx, o, claiming)
+	}
+	if err != nil {
+		return s, err
+	}
+	claims, err := r.claims(ctx, shard, head, claiming)
 	if err != nil {
 		return s, err
 	}

@@ -70,15 +70,18 @@ type claim struct {
 }
 
 // claims are the places of a shard's snapshots. One past the end of the log counts only
-// when its files are sound: recovery passes over a damaged one and leaves it there.
+// when its files are not damaged: recovery passes over a damaged one and leaves it there.
 func (r *Repo) claims(ctx context.Context, shard int, head Head, all []Summary) ([]claim, error) {
 	state, err := head.State(ctx)
 	if err != nil {
 		return nil, err
 	}
+	if all, err = r.withStandIns(ctx, all, shard); err != nil {
+		return nil, err
+	}
 	var found []claim
 	for _, s := range all {
-		if s.Err != nil {
+		if s.Err != nil || isDamage(s.Manifest.standIn.err) {
 			continue
 		}
 		part, err := s.Manifest.Find(shard)
@@ -88,12 +91,12 @@ func (r *Repo) claims(ctx context.Context, shard int, head Head, all []Summary) 
 		if outsideLog(state.Sealed, part.Position.Seq, part.Position.Epoch) {
 			continue
 		}
-		if part.Position.Seq > state.Tail {
+		if part.Position.Seq > state.Tail && s.Manifest.standIn.err == nil {
 			damage, err := r.inspect(ctx, s.Manifest, false, nil)
 			if err != nil {
 				return nil, err
 			}
-			if damage != nil {
+			if isDamage(damage) {
 				continue
 			}
 		}
@@ -176,7 +179,7 @@ func (l *shardLog) checkForks(ctx context.Context, infos []s3segments.SegmentInf
 			continue
 		}
 		end, err := l.segments.PositionAt(ctx, s, s.Last)
-		if s3segments.Unreadable(err) {
+		if s3segments.MissingOrDamaged(err) || isUnreadable(err) && s.Key == state.Sealed.Segment {
 			continue // whoever needs it will say so
 		}
 		if err != nil {
@@ -250,7 +253,7 @@ func (l *shardLog) position(ctx context.Context, infos []s3segments.SegmentInfo,
 		return pos, false, err
 	}
 	pos, err = l.segments.PositionAt(ctx, chain[0], seq)
-	if s3segments.Unreadable(err) {
+	if Classify(err).OfObject() {
 		return pos, false, nil
 	}
 	return pos, err == nil, err

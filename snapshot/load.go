@@ -39,7 +39,7 @@ type Loaded struct {
 	EntryTime time.Time
 	// ReplayTime is how long the entries after Snapshot took to execute, without the time to fetch them.
 	ReplayTime time.Duration
-	// Refused are the snapshots that were passed over, as damaged, before Snapshot.
+	// Refused are the snapshots that were passed over, as damaged or unreadable, before Snapshot.
 	Refused []error
 	// Ending is the last entry after Snapshot that has ended the log for a switchover, or nil.
 	Ending *wal.Entry
@@ -47,12 +47,12 @@ type Loaded struct {
 
 // Load builds a shard's data from object storage: of the furthest snapshot that
 // checks out (size, SHA-256, CRC, digest), then of the segments behind it, up to the
-// sealed pointer. A damaged snapshot is logged with what is wrong and the one
+// sealed pointer. A damaged or unreadable snapshot is logged with what is wrong and the one
 // before is used, or the start of the log.
 //
 // Errors: *HistoryError, ErrNewerFormat, *s3segments.MissingError, which names the
 // entries that are in no segment, *s3segments.DamagedError,
-// etcdfence.ErrNotInitialized.
+// etcdfence.ErrNotInitialized. Any of them that is also s3segments.ErrUnreadable may pass.
 func (r *Repo) Load(ctx context.Context, shard int, o LoadOptions) (*Loaded, error) {
 	return retryAfterCleanUp(r.log, shard, func() (*Loaded, error) { return r.load(ctx, shard, o) })
 }
@@ -83,7 +83,7 @@ func (r *Repo) load(ctx context.Context, shard int, o LoadOptions) (*Loaded, err
 	if from != nil {
 		logFrom = from.shard.LogFrom
 	}
-	if err := r.loadLog(ctx, r.shardLog(shard, o.Head), st, logFrom, state, p); err != nil {
+	if err := r.loadLog(ctx, r.shardLog(shard, o.Head), st, logFrom, unreadableAmong(found, refused), state, p); err != nil {
 		st.close()
 		return nil, fmt.Errorf("load shard %d from %s: %w", shard, st.from, errors.Join(append([]error{err}, refused...)...))
 	}
@@ -96,7 +96,7 @@ func (r *Repo) load(ctx context.Context, shard int, o LoadOptions) (*Loaded, err
 }
 
 // loadLog applies what is sealed after st.
-func (r *Repo) loadLog(ctx context.Context, l *shardLog, st *replay, logFrom uint64, state etcdfence.State, p *meter) error {
+func (r *Repo) loadLog(ctx context.Context, l *shardLog, st *replay, logFrom uint64, skipped []claim, state etcdfence.State, p *meter) error {
 	// The log may have grown while the snapshot was loaded, and the snapshot may
 	// be newer than the state.
 	if st.pos.Seq > state.Tail {
@@ -105,9 +105,9 @@ func (r *Repo) loadLog(ctx context.Context, l *shardLog, st *replay, logFrom uin
 			return err
 		}
 	}
-	// Other snapshots are not asked: nodes start from this one. A segment that was
+	// Older snapshots are not asked: nodes start from this one. A segment that was
 	// cleaned up since it was listed is looked for again by Load.
-	found, err := l.listChecked(ctx, logFrom, state.Sealed.Seq, []claim{{st.pos, st.from}})
+	found, err := l.listChecked(ctx, logFrom, state.Sealed.Seq, append(skipped, claim{st.pos, st.from}))
 	if err != nil && !(errors.Is(err, ErrOtherHistory) && broken.Is(broken.OldLogTrusted)) {
 		return err
 	}

@@ -56,6 +56,8 @@ type Manifest struct {
 	Supersedes bool `json:"supersedes,omitempty"`
 	// SkippedFrom is then the first entry that could not be applied; 0: none.
 	SkippedFrom uint64 `json:"skipped_from,omitempty"`
+
+	standIn standIn // zero for a real manifest
 }
 
 // AsOf is the time that the data is of. A snapshot's age counts from there.
@@ -168,7 +170,9 @@ func CheckName(name string) error {
 }
 
 // DefaultName is a name for a snapshot that nobody named, which sorts by time.
-func DefaultName(t time.Time) string { return t.UTC().Format("20060102T150405.000Z") }
+func DefaultName(t time.Time) string { return t.UTC().Format(nameTime) }
+
+const nameTime = "20060102T150405.000Z"
 
 const (
 	prefix       = "snapshots/"

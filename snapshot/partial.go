@@ -61,7 +61,7 @@ func (r Reader) Since(ctx context.Context, t time.Time, progress func(done, tota
 }
 
 // FromBase calls build with the furthest snapshot up to an entry, or with nil for the start of the log. Like Repo.Load,
-// it falls back to the previous snapshot after ErrDamaged, and starts again if a clean-up has deleted what build was
+// it falls back to the previous snapshot after a damaged or unreadable one, and starts again if a clean-up has deleted what build was
 // reading. An error includes those of the damaged snapshots.
 func (r Reader) FromBase(ctx context.Context, upTo uint64, build func(*Base) error) error {
 	refused, err := retryAfterCleanUp(r.Repo.log, r.Source.Shard, func() ([]error, error) {
@@ -112,7 +112,7 @@ type Base struct {
 
 // Bases lists the snapshots of a shard up to an entry, the furthest in the log first. Error: ErrNewerFormat.
 func (r *Repo) Bases(ctx context.Context, shard int, upTo uint64) ([]Base, error) {
-	found, err := r.candidates(ctx, shard, upTo)
+	found, err := r.loadable(ctx, shard, upTo)
 	bases := make([]Base, len(found))
 	for i, c := range found {
 		bases[i] = Base{r, c}

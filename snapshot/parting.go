@@ -63,7 +63,7 @@ func (r *Repo) Part(ctx context.Context, shard int, head Head) (*Parting, error)
 
 func (r *Repo) parting(ctx context.Context, shard int, head Head) (*Parting, error) {
 	l := r.shardLog(shard, head)
-	all, err := r.List(ctx)
+	all, err := RequireReadable(r.List(ctx))
 	if err != nil {
 		return nil, err
 	}
@@ -226,7 +226,7 @@ func differ(ctx context.Context, a, b part) (bool, error) {
 			return x != y, nil
 		}
 	}
-	if errors.Is(err, errUnknown) || s3segments.Unreadable(err) {
+	if errors.Is(err, errUnknown) || s3segments.MissingOrDamaged(err) {
 		return false, nil
 	}
 	return false, err

@@ -124,7 +124,7 @@ func (s reachSearch) from(ctx context.Context, begin uint64) (*Reach, error) {
 		if s.added {
 			return &Reach{}, nil
 		}
-		if reach, err := s.log.reachOfStart(ctx); !s3segments.Unreadable(err) {
+		if reach, err := s.log.reachOfStart(ctx); !s3segments.MissingOrDamaged(err) && !isUnreadable(err) {
 			return reach, err
 		}
 		begin++ // the first entry is damaged

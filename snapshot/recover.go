@@ -105,6 +105,11 @@ func (r *Repo) recover(ctx context.Context, shard int, o RecoverOptions) (*Recov
 	if err != nil {
 		return nil, err
 	}
+	for _, c := range all { // it can be neither compared nor set aside
+		if m := c.manifest; c.isStandIn() && (isUnreadable(m.standIn.err) || c.shard.Position.Seq > limit) {
+			return nil, m.standIn.err
+		}
+	}
 	spills, err := l.segments.ListSpills(ctx)
 	if err != nil {
 		return nil, err
@@ -136,6 +141,12 @@ func (r *Repo) recover(ctx context.Context, shard int, o RecoverOptions) (*Recov
 	}
 	if err := l.recoverLog(ctx, st, infos, o.UpTo, rec, p); err != nil {
 		return nil, errors.Join(append([]error{err}, refused...)...)
+	}
+	for _, c := range unreadableAmong(usable, refused) {
+		if c.pos.Seq > st.pos.Seq { // the new log would overwrite entries that may return
+			return nil, fmt.Errorf("only %s has the entries %d to %d. Make it readable, or move it out of the bucket to recover without them: %w",
+				c.object, st.pos.Seq+1, c.pos.Seq, errors.Join(refused...))
+		}
 	}
 	p.end()
 	rec.FromNode = from != nil && from.manifest.FromNode && len(rec.Segments) == 0

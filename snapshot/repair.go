@@ -97,7 +97,7 @@ func (p *Repair) SaveLog(ctx context.Context) (url string, skipped int, err erro
 		}
 		return err
 	})
-	if !built && (errors.Is(err, ErrDamaged) || errors.Is(err, s3segments.ErrMissing) || s3segments.Unreadable(err)) {
+	if !built && !isUnreadable(err) && (errors.Is(err, ErrDamaged) || errors.Is(err, s3segments.ErrMissing) || s3segments.MissingOrDamaged(err)) {
 		p.Repo.log.Error("object storage has no complete version of the data to save", "err", err)
 		err = nil
 	}
@@ -161,10 +161,19 @@ func (p *Repair) store(ctx context.Context, to *Repo, b builder, st *replay, m *
 	})
 }
 
+// repairs lists the snapshots of a shard's repairs, with stand-ins.
+func (r *Repo) repairs(ctx context.Context, shard int) ([]Summary, error) {
+	all, err := r.listIn(ctx, prefix+repairsOf(shard), func(string) bool { return true })
+	if err != nil {
+		return nil, err
+	}
+	return r.withStandIns(ctx, all, shard)
+}
+
 // checkNotSuperseded refuses data up to entry upTo that was built from base, which may be nil, if a repair has since
 // published a snapshot between the two. Error: ErrSuperseded.
 func (r *Repo) checkNotSuperseded(ctx context.Context, shard int, base *candidate, upTo uint64) error {
-	repairs, err := r.listIn(ctx, prefix+repairsOf(shard), func(string) bool { return true })
+	repairs, err := r.repairs(ctx, shard)
 	for _, c := range partsOf(repairs, shard) {
 		seq := c.shard.Position.Seq
 		later := base == nil || seq > base.shard.Position.Seq || seq == base.shard.Position.Seq && c.manifest.AsOf().After(base.manifest.AsOf())

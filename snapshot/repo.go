@@ -110,10 +110,12 @@ var table = sync.OnceValue(func() *command.Table {
 type Summary struct {
 	Name     string
 	Manifest *Manifest // nil when Err is set
-	// Err says why the manifest cannot be used: ErrDamaged or ErrNewerFormat.
+	// Err says why the manifest cannot be used: ErrDamaged, s3segments.ErrUnreadable or ErrNewerFormat.
 	Err error
-	// Damage is what a scrub has found wrong with the snapshot's objects: ErrDamaged, or nil.
+	// Damage is what a scrub has found wrong with the snapshot's objects: ErrDamaged, s3segments.ErrUnreadable, or nil.
 	Damage error
+
+	published time.Time // by the store's clock
 }
 
 // listParallel is how many manifests are read at once.
@@ -145,10 +147,10 @@ func (r *Repo) listIn(ctx context.Context, keys string, wanted func(name string)
 	for i, name := range names {
 		g.Go(func() error {
 			m, err := r.Show(gctx, name)
-			if err != nil && !errors.Is(err, ErrDamaged) && !errors.Is(err, ErrNewerFormat) && !errors.Is(err, ErrNotFound) {
+			if Classify(err) == s3segments.FaultOutage && !errors.Is(err, ErrNewerFormat) {
 				return err
 			}
-			found[i] = Summary{Name: name, Manifest: m, Err: err}
+			found[i] = Summary{Name: name, Manifest: m, Err: err, published: listing[manifestKey(name)].LastModified}
 			return nil
 		})
 	}

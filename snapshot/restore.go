@@ -13,9 +13,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/redoubtdb/redoubt/internal/crypto/cryptfile"
 	"github.com/redoubtdb/redoubt/node/keyspace"
-	"github.com/redoubtdb/redoubt/s3segments"
 	"github.com/redoubtdb/redoubt/snapshot/internal/merge"
 	"github.com/redoubtdb/redoubt/snapshot/rdb"
 )
@@ -51,9 +49,12 @@ func partsOf(all []Summary, shard int) (found []candidate) {
 
 // candidates lists what a shard's data can be loaded from, the furthest in the log
 // first, none beyond maxSeq. Snapshots whose manifest is damaged are logged and
-// left out. Error: ErrNewerFormat.
+// left out, unless they have a stand-in. Error: ErrNewerFormat.
 func (r *Repo) candidates(ctx context.Context, shard int, maxSeq uint64) ([]candidate, error) {
 	all, err := r.listFor(ctx, shard)
+	if err == nil {
+		all, err = r.withStandIns(ctx, all, shard)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -85,7 +86,7 @@ func (r *Repo) base(ctx context.Context, shard int, maxSeq uint64, cfg keyspace.
 }
 
 // firstGood loads the first snapshot that checks out, or nothing at the start of
-// the log when there is none. A damaged one is logged and the next is taken;
+// the log when there is none. A damaged or unreadable one is logged and the next is taken;
 // refused says what was wrong with them.
 func (r *Repo) firstGood(ctx context.Context, found []candidate, cfg keyspace.Config, p *meter) (st *replay, from *candidate, refused []error, err error) {
 	refused, err = firstIntact(r.log, found, func(c *candidate) (err error) {
@@ -148,15 +149,6 @@ func (b Base) classify(err error) error {
 
 // errMismatch: bytes or data are not those that a manifest describes.
 var errMismatch = errors.New("it does not match the manifest")
-
-func isDamage(err error) bool {
-	for _, e := range []error{errMismatch, merge.ErrMismatch, cryptfile.ErrDamaged, s3segments.ErrNotFound, s3segments.ErrDamaged, rdb.ErrCorrupt, io.ErrUnexpectedEOF} {
-		if errors.Is(err, e) {
-			return true
-		}
-	}
-	return false
-}
 
 // download opens a file of a snapshot. The object's size is compared at once;
 // the reader fails with io.ErrUnexpectedEOF when there is less.

@@ -1,6 +1,7 @@
 package snapshot
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"math"
@@ -130,22 +131,47 @@ func (l *shardLog) retained(ctx context.Context, k Retention, good []Summary) (r
 // Retained names the snapshots that a retention needs, for who removes snapshots by rules of its
 // own. It compares the sizes of their files and takes no key.
 func (r *Repo) Retained(ctx context.Context, shard int, keep Retention) (names []string, err error) {
-	all, err := r.listFor(ctx, shard)
-	all = withoutDamaged(all)
-	for i := 0; err == nil && i < len(all); i++ {
-		if all[i].Err == nil && !all[i].Manifest.Cut {
-			all[i].Err, err = r.inspect(ctx, all[i].Manifest, true, nil)
-		}
-	}
-	var kept retained
-	if err == nil {
-		kept, err = r.shardLog(shard, nil).retained(ctx, keep, all)
-	}
-	if err != nil {
+	if names, err = r.retainedNames(ctx, shard, keep); err != nil {
 		return nil, fmt.Errorf("find the snapshots that shard %d retains: %w", shard, err)
 	}
-	for _, c := range kept.snapshots {
-		names = append(names, c.manifest.Name)
+	return names, nil
+}
+
+func (r *Repo) retainedNames(ctx context.Context, shard int, keep Retention) (names []string, _ error) {
+	listed, err := r.listFor(ctx, shard)
+	if err != nil {
+		return nil, err
+	}
+	var all []checked
+	var good []Summary
+	for _, s := range listed {
+		c := checked{Summary: s, err: cmp.Or(s.Err, s.Damage)}
+		if c.err == nil && !s.Manifest.Cut {
+			if c.err, err = r.inspect(ctx, s.Manifest, true, nil); err != nil {
+				return nil, err
+			}
+		}
+		if all = append(all, c); c.err == nil {
+			good = append(good, s)
+		}
+	}
+	hoped, err := r.ifAllReturn(ctx, all, shard)
+	if err != nil {
+		return nil, err
+	}
+	for _, usable := range [][]Summary{good, hoped} {
+		if len(usable) == 0 {
+			continue
+		}
+		kept, err := r.shardLog(shard, nil).retained(ctx, keep, usable)
+		if err != nil {
+			return nil, err
+		}
+		for _, c := range kept.snapshots {
+			if !slices.Contains(names, c.manifest.Name) {
+				names = append(names, c.manifest.Name)
+			}
+		}
 	}
 	return names, nil
 }

@@ -113,7 +113,7 @@ func (o *Origin) cutInputs(ctx context.Context, c Cluster, b builder, in *Import
 
 // ShardedImport returns the snapshot that Import has made with ImportOptions.Shards, or nil if there is none.
 func (r *Repo) ShardedImport(ctx context.Context) (*Imported, error) {
-	all, err := r.List(ctx)
+	all, err := RequireReadable(r.List(ctx))
 	for _, s := range all {
 		if s.Err == nil && s.Manifest.isShardedImport() {
 			return &Imported{Manifest: s.Manifest}, nil

@@ -80,8 +80,12 @@ func outsideLog(sealed etcdfence.Sealed, last uint64, epoch int64) bool {
 // Error: ErrNewerFormat.
 func Furthest(ctx context.Context, r *Repo, shard int, lost etcdfence.Lost) (*Shard, error) {
 	found, err := r.candidates(ctx, shard, math.MaxUint64)
-	if i := slices.IndexFunc(found, func(c candidate) bool { return !lost.Has(c.shard.Position.Seq, c.shard.Position.Epoch) }); i >= 0 {
-		return found[i].shard, nil
+	if err != nil {
+		return nil, err
 	}
-	return nil, err
+	found = slices.DeleteFunc(found, func(c candidate) bool { return lost.Has(c.shard.Position.Seq, c.shard.Position.Epoch) })
+	if found, err = r.withoutStandIns(ctx, shard, found); len(found) == 0 {
+		return nil, err
+	}
+	return found[0].shard, nil
 }

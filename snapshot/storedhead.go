@@ -27,7 +27,7 @@ func (r *Repo) headOrStored(ctx context.Context, shard int, head Head) (Head, er
 			return head, err
 		}
 	}
-	all, err := r.listFor(ctx, shard)
+	all, err := RequireReadable(r.listFor(ctx, shard))
 	if err != nil {
 		return nil, err
 	}

@@ -56,7 +56,9 @@ func nameTaken(store *s3segments.Store, name string) string {
 // Locate implements reconcile.Inventory. It searches in the order in which a snapshot moves, so a concurrent Purge cannot hide it.
 func (w *Worker) Locate(ctx context.Context, s reconcile.Snapshot) ([]string, error) {
 	for _, folder := range append([]string{live}, archives(s.Status.CreatedAt)...) {
-		if uris, err := w.locateIn(ctx, folder, s); !errors.Is(err, reconcile.ErrSnapshotLost) {
+		if uris, err := w.locateIn(ctx, folder, s); errors.Is(err, s3segments.ErrUnreadable) {
+			return uris, fmt.Errorf("%w (%v)", reconcile.ErrSnapshotUnreadable, err)
+		} else if !errors.Is(err, reconcile.ErrSnapshotLost) {
 			return uris, err
 		}
 	}
@@ -113,7 +115,7 @@ func (w *Worker) KnownDamage(ctx context.Context, cluster string) (map[int]recon
 	return found, err
 }
 
-// checkScrubbed returns reconcile.ErrSnapshotDamaged if so. It lists the bucket only if etcd has a record of damage.
+// checkScrubbed returns reconcile.ErrSnapshotDamaged or s3segments.ErrUnreadable if so. It lists the bucket only if etcd has a record of damage.
 func (w *Worker) checkScrubbed(ctx context.Context, repo *snapshot.Repo, m *snapshot.Manifest) error {
 	records, err := scrub.Read(ctx, w.cfg.Etcd, m.Cluster)
 	if !slices.ContainsFunc(m.Shards, func(s snapshot.Shard) bool { return len(records.Shards[s.Shard].Damage) > 0 }) {
@@ -121,7 +123,9 @@ func (w *Worker) checkScrubbed(ctx context.Context, repo *snapshot.Repo, m *snap
 	}
 	all, err := repo.List(ctx)
 	for _, s := range all {
-		if s.Name == m.Name && s.Damage != nil {
+		if s.Name == m.Name && errors.Is(s.Damage, s3segments.ErrUnreadable) {
+			return s.Damage
+		} else if s.Name == m.Name && s.Damage != nil {
 			return fmt.Errorf("%w (%v)", reconcile.ErrSnapshotDamaged, s.Damage)
 		}
 	}

@@ -12,7 +12,7 @@ import (
 type Inventory interface {
 	// HasData reports whether etcd or object storage has data under a cluster's name.
 	HasData(ctx context.Context, cluster string) (bool, error)
-	// Locate returns the URIs of a snapshot that was created. Errors: ErrSnapshotLost, ErrSnapshotDamaged.
+	// Locate returns the URIs of a snapshot that was created. Errors: ErrSnapshotLost, ErrSnapshotDamaged, ErrSnapshotUnreadable.
 	Locate(ctx context.Context, s Snapshot) ([]string, error)
 	// For returns the Snapshotter that acts for these resources of one cluster, and adopts or removes only their snapshots.
 	For(resources ...Snapshot) Snapshotter

@@ -112,10 +112,18 @@ func (d *decider) expire(now time.Time) {
 		case s.Status.Status != spec.Failed || s.Status.Source == spec.Manual || s.Deleting || age <= day:
 		case len(s.Status.URIs) == 0:
 			d.act(DeleteSnapshot{Name: s.Name, Why: "it failed a day ago"})
+		case strings.HasPrefix(s.Status.Reason, ErrSnapshotUnreadable.Error()) && !d.isReplaced(s): // it may return
 		case age > max(retention, d.in.Retention+day): // until then, an operator may restore the missing file
 			d.act(DeleteSnapshot{Name: s.Name, Why: "files are missing, and its retention has ended"})
 		}
 	}
+}
+
+// isReplaced reports whether nothing would need a snapshot if it were available.
+func (d *decider) isReplaced(s Snapshot) bool {
+	newest := newestFirst(d.in.Snapshots)
+	spare := d.in.Retention <= 0 && !d.in.Log.Sharded || slices.Contains(d.in.Past.Spare, s.Name)
+	return spare && len(newest) >= 2 && newest[1].Status.CreatedAt.After(s.Status.CreatedAt)
 }
 
 // newestFirst returns the available snapshots in that order.

@@ -16,6 +16,10 @@ var ErrSnapshotLost = errors.New("its files are missing from object storage, or 
 // ErrSnapshotDamaged reports that scrubbing has found a snapshot damaged.
 var ErrSnapshotDamaged = errors.New("it is damaged")
 
+// ErrSnapshotUnreadable reports that the store does not deliver a snapshot's files, which may be temporary.
+// Its text begins the stored reason of such a snapshot.
+var ErrSnapshotUnreadable = errors.New("it cannot be read at present")
+
 const (
 	// checkSnapshotsEvery is how often snapshot resources are compared with object storage.
 	checkSnapshotsEvery = 5 * time.Minute
@@ -61,7 +65,7 @@ func (d *Driver) checkSnapshot(ctx context.Context, s *Snapshot) error {
 	defer cancel()
 	was := *s
 	switch uris, err := inventory.Locate(ctx, was); {
-	case errors.Is(err, ErrSnapshotLost), errors.Is(err, ErrSnapshotDamaged):
+	case errors.Is(err, ErrSnapshotLost), errors.Is(err, ErrSnapshotDamaged), errors.Is(err, ErrSnapshotUnreadable):
 		s.Status.Status, s.Status.Reason = spec.Failed, err.Error()
 	case err != nil:
 		return fmt.Errorf("check snapshot %s: %w", s.Name, err)

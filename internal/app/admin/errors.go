@@ -22,10 +22,10 @@ func IsMisconfigured(err error) bool {
 }
 
 // IsMissingOrDamaged reports whether err means that stored data is absent or corrupt, so that a
-// retry cannot help. Data that is unreadable because of a wrong setting does not count.
+// retry cannot help. Data that is unreadable because of a wrong setting or of the store does not count.
 func IsMissingOrDamaged(err error) bool {
 	switch {
-	case IsMisconfigured(err):
+	case IsMisconfigured(err), errors.Is(err, s3segments.ErrUnreadable):
 		return false
 	case errors.Is(err, snapshot.ErrOutOfReach) && !errors.Is(err, snapshot.ErrBeyondLog): // the log may still grow that far
 		return true

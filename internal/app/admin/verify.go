@@ -17,6 +17,8 @@ import (
 type LogProblem struct {
 	Object  string `json:"object"` // an s3:// URL, or a part of etcd
 	Problem string `json:"problem"`
+	// Unreadable is set if the store does not deliver the object, which may be temporary.
+	Unreadable bool `json:"unreadable,omitempty"`
 }
 
 // LogReport is the result of VerifyLog.
@@ -72,7 +74,11 @@ type verifier struct {
 }
 
 func (v *verifier) find(object, format string, args ...any) {
-	v.report.Findings = append(v.report.Findings, LogProblem{object, fmt.Sprintf(format, args...)})
+	v.report.Findings = append(v.report.Findings, LogProblem{Object: object, Problem: fmt.Sprintf(format, args...)})
+}
+
+func (v *verifier) findUnreadable(e *s3segments.UnreadableError) {
+	v.report.Findings = append(v.report.Findings, LogProblem{Object: v.store.URL(e.Key), Problem: "unreadable: " + e.Reason, Unreadable: true})
 }
 
 // verify fills in the report; an error is what kept it from looking.
@@ -122,7 +128,10 @@ func (v *verifier) verify(ctx context.Context) error {
 func (v *verifier) markSnapshots(ctx context.Context, all []snapshot.Summary, tail uint64) {
 	for _, sum := range all {
 		object := v.store.URL("snapshots/" + sum.Name + "/manifest.json")
-		if sum.Err != nil {
+		if e, ok := errors.AsType[*s3segments.UnreadableError](sum.Err); ok {
+			v.findUnreadable(e)
+			continue
+		} else if sum.Err != nil {
 			v.find(object, "%v", sum.Err)
 			continue
 		}
@@ -316,7 +325,7 @@ func (v *verifier) beside(ctx context.Context, s s3segments.SegmentInfo) error {
 	return err
 }
 
-// damage makes a finding of an error that says that an object is damaged.
+// damage makes a finding of an error that says that an object is damaged or unreadable.
 func (v *verifier) damage(key string, err error) bool {
 	if err == nil {
 		return false
@@ -324,6 +333,10 @@ func (v *verifier) damage(key string, err error) bool {
 	var d *s3segments.DamagedError
 	if errors.As(err, &d) {
 		v.find(v.store.URL(d.Key), "%v", d.Err)
+		return true
+	}
+	if e, ok := errors.AsType[*s3segments.UnreadableError](err); ok && e.Key == key {
+		v.findUnreadable(e)
 		return true
 	}
 	if errors.Is(err, wal.ErrNewerFormat) || !IsMissingOrDamaged(err) || errors.Is(err, s3segments.ErrNotFound) {

@@ -74,6 +74,8 @@ func (e *examination) examineData(ctx context.Context, shard int, st etcdfence.S
 	switch {
 	case errors.Is(log.Err, s3segments.ErrNotOwner), errors.Is(log.Err, snapshot.ErrOtherHistory):
 		log.Foreign, log.Err = log.Err, nil
+	case errors.Is(log.Err, s3segments.ErrUnreadable):
+		log.Unreadable, log.Err = append(log.Unreadable, log.Err.Error()), nil
 	case admin.IsMissingOrDamaged(log.Err) && !errors.Is(log.Err, s3segments.ErrNotFound): // not one that was cleaned up meanwhile
 		log.Damage, log.Err = append(log.Damage, log.Err.Error()), nil
 	}
@@ -87,7 +89,10 @@ func (e *examination) lookAtLog(ctx context.Context, shard int, sealed uint64, n
 		return err
 	}
 	missing, err := s.FindLoss(ctx, sealed, nodes)
-	if missing != nil {
+	scrubs, _ := scrub.Read(ctx, e.target.Etcd, e.target.Name) // without them, all damage is a problem
+	if st := scrubs.Shards[shard]; missing != nil && st.Critical() && st.Damage[0].Unreadable && st.Damage[0].Snapshot != "" {
+		log.Unreadable = append(log.Unreadable, st.Damage[0].String()) // the log before it was cleaned up, and not lost
+	} else if missing != nil {
 		log.Missing = missing.String()
 	}
 	if err != nil || missing != nil || e.Quick {
@@ -95,13 +100,14 @@ func (e *examination) lookAtLog(ctx context.Context, shard int, sealed uint64, n
 	}
 	r, err := s.VerifyLog(ctx, func(entry, last uint64) { e.step("reading the log, entry %d of %d", entry, last) })
 	log.Walked, log.Entries = true, r.Entries
-	scrubs, _ := scrub.Read(ctx, e.target.Etcd, e.target.Name) // without them, all damage is a problem
 	for _, f := range r.Findings {
 		if onlyHistory(scrubs.Shards[shard], f.Object) {
 			log.OldDamage = true
-			continue
+		} else if f.Unreadable {
+			log.Unreadable = append(log.Unreadable, f.Object+": "+f.Problem)
+		} else {
+			log.Damage = append(log.Damage, f.Object+": "+f.Problem)
 		}
-		log.Damage = append(log.Damage, f.Object+": "+f.Problem)
 	}
 	return err
 }

@@ -18,6 +18,8 @@ type Log struct {
 	Err     error    // what kept the checks from finishing
 	// OldDamage is set if there is damage before the newest intact snapshot, which Scrub reports.
 	OldDamage bool
+	// Unreadable are the objects that the store does not deliver, with the reason.
+	Unreadable []string
 }
 
 // Judge adds the findings on the log.
@@ -32,6 +34,10 @@ func (l Log) Judge(r *Report) {
 	if len(l.Damage) > 0 {
 		r.Add(Problem, AreaLog, fmt.Sprintf("%s is damaged (finding 1 of %d): %s", name, len(l.Damage), l.Damage[0]),
 			"Do not restart nodes. Save the data with `redoubt snapshot create --from-node NODE`; `redoubt wal verify` lists all damage.")
+	}
+	if len(l.Unreadable) > 0 {
+		r.Add(Problem, AreaLog, fmt.Sprintf("%s cannot be read completely (finding 1 of %d): %s", name, len(l.Unreadable), l.Unreadable[0]),
+			"Do not restart nodes. Run `redoubt verify --only storage`, after which a node saves its data if that depends on the object. "+checkUnreadable)
 	}
 	if l.Err != nil {
 		r.Add(Unchecked, AreaLog, fmt.Sprintf("%s: %v", name, l.Err), "Fix the error, then run `redoubt wal verify`.")

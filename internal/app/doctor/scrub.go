@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"path"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/redoubtdb/redoubt/internal/storage/damage"
@@ -29,11 +30,32 @@ func checkMirror(r *Report, m mirror.Status, now time.Time) {
 	}
 }
 
-// onlyHistory reports whether a scrub has found a segment damaged, and that the current data does not depend on it.
+// onlyHistory reports whether a scrub has found an object damaged or unreadable, and that the current data does not depend on it.
 func onlyHistory(s scrub.Status, object string) bool {
 	var first, last uint64
 	_, err := fmt.Sscanf(path.Base(object), "%d-%d-", &first, &last)
-	return err == nil && !s.Critical() && slices.ContainsFunc(s.Damage, func(f damage.Finding) bool { return f.First <= first && last <= f.Last })
+	return !s.Critical() && slices.ContainsFunc(s.Damage, func(f damage.Finding) bool {
+		return err == nil && f.First <= first && last <= f.Last || f.Unreadable && f.Key != "" && strings.HasSuffix(object, "/"+f.Key)
+	})
+}
+
+const checkUnreadable = "Check the store's disks, and the object's storage class, permissions and KMS key."
+
+// reportUnreadable never advises a deletion, because the object may return.
+func (s Scrub) reportUnreadable(r *Report, f damage.Finding) {
+	level, effect, first := Problem, "no node could restart", "Do not restart nodes. "
+	switch {
+	case !f.Critical:
+		level, effect, first = Warning, "the current data does not depend on it", ""
+	case s.Mirror:
+		effect, first = "a recovery from it would fail", "Create a snapshot, which the mirror copies. "
+	case f.Kind == damage.DataKey:
+		effect, first = "a recovery from the bucket would fail", ""
+	case f.Kind != damage.Record:
+		first += "Unless they or a mirror replace it within minutes, run `redoubt snapshot create --from-node`. "
+	}
+	r.flag(condition.StorageDamaged, level, AreaStore, fmt.Sprintf("the storage of %s has an unreadable object: %v; %s", s.Of, f, effect),
+		first+checkUnreadable+" The finding ends by itself when the object is readable or has expired.")
 }
 
 // Judge reports damage, and a scrub that is overdue.
@@ -42,6 +64,8 @@ func (s Scrub) Judge(r *Report) {
 	before := len(*r)
 	for _, f := range s.Damage {
 		switch text := fmt.Sprintf("the storage of %s is damaged: %v", s.Of, f); {
+		case f.Unreadable:
+			s.reportUnreadable(r, f)
 		case f.Critical && s.Mirror:
 			r.flag(condition.StorageDamaged, Problem, AreaStore, text+"; a recovery from it would lose data", "Create a snapshot, which the mirror copies. Then run "+verify+".")
 		case f.Kind == damage.DataKey:

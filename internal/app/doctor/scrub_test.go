@@ -1,6 +1,7 @@
 package doctor
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -54,5 +55,15 @@ func TestDifferingEtcdMembersAreAProblem(t *testing.T) {
 	var r Report
 	if (Etcd{Hashes: etcdhash.ErrDiffer, Members: []Member{{}}}).Judge(&r); r[0].Level != Problem || r[0].Do != etcdhash.Remedy {
 		t.Error(r)
+	}
+}
+
+func TestUnreadableObjectIsNotCalledDamaged(t *testing.T) {
+	for critical, want := range map[bool]Level{false: Warning, true: Problem} {
+		var r Report
+		Scrub{Status: scrub.Status{Damage: []damage.Finding{{Unreadable: true, Critical: critical}}}}.Judge(&r)
+		if len(r) != 1 || r[0].Level != want || !strings.Contains(r[0].Do, checkUnreadable) || strings.Contains(r[0].Do, "Do not restart") != critical {
+			t.Errorf("critical %t: %v", critical, r)
+		}
 	}
 }

@@ -180,7 +180,7 @@ func (c Cluster) publishedImport(ctx context.Context, shard int) (*snapshot.Mani
 	if began, err := claimedForImport(ctx, c.Shard(shard).Fence); err != nil || !began {
 		return nil, err
 	}
-	all, err := c.Repo.List(ctx)
+	all, err := snapshot.RequireReadable(c.Repo.List(ctx))
 	for _, s := range all {
 		if s.Err == nil && isImport(s.Manifest) && slices.Contains(shardsOf(s.Manifest), shard) {
 			return s.Manifest, nil

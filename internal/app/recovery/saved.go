@@ -8,6 +8,7 @@ import (
 
 	"github.com/redoubtdb/redoubt/internal/storage/rescue"
 	"github.com/redoubtdb/redoubt/s3segments"
+	"github.com/redoubtdb/redoubt/snapshot"
 	"github.com/redoubtdb/redoubt/wal"
 )
 
@@ -33,7 +34,7 @@ func (c Cluster) storedLog(ctx context.Context, shard int) (l storedLog, err err
 			return l, err
 		}
 	}
-	snapshots, err := c.Repo.List(ctx)
+	snapshots, err := snapshot.RequireReadable(c.Repo.List(ctx))
 	for _, s := range snapshots {
 		if s.Err != nil {
 			continue

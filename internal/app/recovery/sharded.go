@@ -55,7 +55,7 @@ func claimedForImport(ctx context.Context, fence *etcdfence.Shard) (bool, error)
 
 // wasSharded looks for ownership in manifests, and in the logs if there are several. Those may also be independent databases.
 func wasSharded(ctx context.Context, repo *snapshot.Repo) (bool, error) {
-	all, err := repo.List(ctx)
+	all, err := snapshot.RequireReadable(repo.List(ctx))
 	if err != nil {
 		return false, err
 	}
@@ -75,7 +75,7 @@ func wasSharded(ctx context.Context, repo *snapshot.Repo) (bool, error) {
 		}
 		if st, err := repo.Ownership(ctx, n, nil); st != nil {
 			return true, nil
-		} else if err != nil && !s3segments.Unreadable(err) && !errors.Is(err, s3segments.ErrMissing) {
+		} else if errors.Is(err, s3segments.ErrUnreadable) || err != nil && !s3segments.MissingOrDamaged(err) && !errors.Is(err, s3segments.ErrMissing) {
 			return false, err
 		}
 	}

@@ -114,7 +114,7 @@ func examineBucket(ctx context.Context, c *clusterlog.Cluster, r *fitness.Report
 		s := &r.Shards[i]
 		b := &fitness.Bucket{Damage: scrubbedDamage(mirrors, s.Number)}
 		switch end, err := mirror.End(ctx, c.Store, s.Number); {
-		case s3segments.Unreadable(err):
+		case s3segments.Classify(err).OfObject():
 			b.Damage = err.Error()
 		case err != nil:
 			return err

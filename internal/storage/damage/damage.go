@@ -11,7 +11,6 @@ package damage
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -33,11 +32,13 @@ const (
 	Head      Kind = "head" // a spilled entry, or one in etcd
 	DataKey   Kind = "data key"
 	Tombstone Kind = "tombstone"
+	// Record is an object without which neither a scrub nor a node can begin, such as the owner record. It is only in etcd.
+	Record Kind = "record"
 	// Gap is no damage: a mirror or a recovery has continued the log from a snapshot. It limits the restorable times.
 	Gap Kind = "gap"
 )
 
-// Finding is a damaged or missing object, or a run of entries that no intact segment has.
+// Finding is a damaged, missing or unreadable object, or a run of entries that no intact segment has.
 type Finding struct {
 	Kind    Kind   `json:"kind"`
 	Shard   int    `json:"shard"`
@@ -50,6 +51,18 @@ type Finding struct {
 	Last     uint64 `json:"last,omitempty"`
 	// Critical is set if the shard's current data cannot be loaded because of it.
 	Critical bool `json:"critical,omitempty"`
+	// Unreadable is set for an s3segments.FaultUnreadable. Earlier versions take that for damage.
+	Unreadable bool `json:"unreadable,omitempty"`
+	// Offset is where the unreadable part of a File begins.
+	Offset int64 `json:"offset,omitempty"`
+}
+
+// State is "damaged" or "unreadable".
+func (f Finding) State() string {
+	if f.Unreadable {
+		return "unreadable"
+	}
+	return "damaged"
 }
 
 func (f Finding) String() string {
@@ -98,17 +111,24 @@ func (l Listing) newest() map[int]int {
 	return numbers
 }
 
-// Findings reads a shard's record, if the listing has one. A damaged record counts as empty until a scrub replaces it.
+// Findings reads a shard's record, if the listing has one. A damaged or unreadable record counts as empty until a scrub replaces it.
 func (l Listing) Findings(ctx context.Context, store *s3segments.Store, shard int) ([]Finding, error) {
 	return l.read(ctx, store, fmt.Sprintf(keyFormat, shard, l.newest()[shard]))
 }
 
+// HasFindings reports whether a shard's record is not empty, even if it cannot be read.
+func (l Listing) HasFindings(shard int) bool {
+	return l[fmt.Sprintf(keyFormat, shard, l.newest()[shard])].Size > emptyRecord
+}
+
+const emptyRecord = int64(len("null"))
+
 func (l Listing) read(ctx context.Context, store *s3segments.Store, key string) (found []Finding, _ error) {
-	if l[key].Size <= int64(len("null")) {
+	if l[key].Size <= emptyRecord {
 		return nil, nil
 	}
 	b, err := store.Get(ctx, key)
-	if s3segments.Unreadable(err) || errors.Is(err, s3segments.ErrDamaged) || err == nil && json.Unmarshal(b, &found) != nil {
+	if s3segments.Classify(err).OfObject() || err == nil && json.Unmarshal(b, &found) != nil {
 		return nil, nil
 	}
 	return found, err

@@ -75,7 +75,10 @@ func (l *Log) Follow(ctx context.Context, pos wal.Position, fn Func, caughtUp fu
 
 // Lasting reports whether an error of reading a log will not go away by waiting.
 func Lasting(err error) bool {
-	return s3segments.Unreadable(err) || slices.ContainsFunc([]error{
+	if s3segments.Classify(err) == s3segments.FaultUnreadable {
+		return false
+	}
+	return s3segments.MissingOrDamaged(err) || slices.ContainsFunc([]error{
 		s3segments.ErrMissing, etcdfence.ErrDiverged, etcdfence.ErrNotInitialized, etcdfence.ErrTrimmed,
 		wal.ErrCorrupt, wal.ErrChain, wal.ErrGap, wal.ErrEpoch, wal.ErrNewerFormat,
 		keyring.ErrLost, masterkey.ErrMissing, masterkey.ErrRefused,

@@ -82,7 +82,7 @@ func (l *Log) Search(ctx context.Context, key []byte, since time.Time, progress 
 // mayHave asks a segment's filter. What is wrong with a segment is left for the reading to find.
 func (l *Log) mayHave(ctx context.Context, p part, key []byte) (bool, error) {
 	stored, err := l.Segments.Filter(ctx, p.SegmentInfo)
-	if s3segments.Unreadable(err) {
+	if s3segments.MissingOrDamaged(err) {
 		return true, nil
 	}
 	if err != nil {

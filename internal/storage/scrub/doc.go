@@ -8,9 +8,14 @@
 // # Concurrent changes
 //
 // A pass takes no lock. It reads the end of the log before it lists, and believes a finding only if the next listing
-// leads to it again. A clean-up stores its plan first, so entries that it may delete are not missed. A failed request
+// leads to it again. A clean-up stores its plan first, so entries that it may delete are not missed. An outage
 // is an error and never a finding. The oldest segments and whole snapshots may be deleted on purpose, so their absence
 // is a finding only if the current data needs them.
+//
+// # Unreadable objects
+//
+// An object that the store does not deliver (s3segments.FaultUnreadable) in two surveys is a finding like damage, and the
+// pass continues. Every recheck tries it again, so the finding ends by itself if the object returns.
 //
 // # Repair
 //

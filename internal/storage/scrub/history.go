@@ -19,7 +19,7 @@ type base struct {
 // history is what decides whether a shard's log is complete. Its methods do no I/O.
 type history struct {
 	segments []s3segments.SegmentInfo // by first entry
-	problems map[string]string        // by key
+	problems map[string]problem       // by key
 	bases    []base
 	end      uint64
 	cleaned  uint64 // see snapshot.CleanedUpTo
@@ -28,7 +28,7 @@ type history struct {
 }
 
 func (h history) intact() []s3segments.SegmentInfo {
-	return slices.DeleteFunc(slices.Clone(h.segments), func(i s3segments.SegmentInfo) bool { return h.problems[i.Key] != "" })
+	return slices.DeleteFunc(slices.Clone(h.segments), func(i s3segments.SegmentInfo) bool { return h.problems[i.Key] != noProblem })
 }
 
 // furthest returns the last entry in any snapshot, or in an intact one.
@@ -60,14 +60,15 @@ func (h history) holes() (found []damage.Finding) {
 		return nil
 	}
 	for _, r := range s3segments.Holes(h.intact(), first, h.end) {
-		f := damage.Finding{Kind: damage.Log, First: r.First, Last: r.Last, Problem: missing, Critical: r.Last > h.furthest(true)}
+		f := damage.Finding{Kind: damage.Log, First: r.First, Last: r.Last, Problem: missing.text, Critical: r.Last > h.furthest(true)}
 		for _, i := range h.segments {
 			if i.First <= r.Last && r.First <= i.Last {
-				f.Key, f.Problem = i.Key, h.problems[i.Key]
+				f.Key = i.Key
+				f = h.problems[i.Key].describe(f)
 			}
 		}
 		switch {
-		case f.Critical, f.Problem != missing:
+		case f.Critical, f.Problem != missing.text:
 		case r.Last <= h.cleaned:
 			continue
 		case h.bridged(r):

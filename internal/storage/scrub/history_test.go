@@ -32,8 +32,8 @@ func TestHoles(t *testing.T) {
 		"bridged by a mirror":  {history{segments: tens(1, 21), bases: at(20), mirrored: true}, "gap 11-20 false"},
 		"deleted in a mirror":  {history{segments: tens(1, 21), bases: at(30), mirrored: true}, "log 11-20 false"},
 		"its bridge is gone":   {history{segments: tens(1, 21), bases: at(30), recorded: []damage.Finding{{Kind: damage.Gap, First: 11, Last: 20}}}, "gap 11-20 false"},
-		"the first is damaged": {history{segments: tens(1, 11, 21), bases: at(20), problems: map[string]string{"1": "CRC"}}, "log 1-10 false"},
-		"a damaged orphan":     {history{segments: tens(1, 5, 11, 21), problems: map[string]string{"5": "CRC"}}, ""},
+		"the first is damaged": {history{segments: tens(1, 11, 21), bases: at(20), problems: map[string]problem{"1": {text: "CRC"}}}, "log 1-10 false"},
+		"a damaged orphan":     {history{segments: tens(1, 5, 11, 21), problems: map[string]problem{"5": {text: "CRC"}}}, ""},
 	} {
 		got := ""
 		c.end = 30

@@ -18,14 +18,14 @@ import (
 
 func (s *survey) checkLog(ctx context.Context) error {
 	removed, err := s.repo.Tombstone(ctx, s.Shard)
-	problem, err := problemOf(err)
-	if problem != "" {
-		s.add(damage.Finding{Kind: damage.Tombstone, Problem: problem})
+	bad, err := problemOf(err)
+	if bad != noProblem {
+		s.add(bad.describe(damage.Finding{Kind: damage.Tombstone}))
 	}
-	if removed != nil || problem != "" || err != nil {
+	if removed != nil || bad != noProblem || err != nil {
 		return err
 	}
-	h := history{segments: s.segments, problems: map[string]string{}, bases: s.bases, recorded: s.recorded}
+	h := history{segments: s.segments, problems: map[string]problem{}, bases: s.bases, recorded: s.recorded}
 	for _, i := range s.segments {
 		suspect := slices.ContainsFunc(s.recorded, func(f damage.Finding) bool { return f.First <= i.Last && i.First <= f.Last })
 		h.problems[i.Key], err = s.examine(object{i.Key, fmt.Sprint(i.Size, i.LastModified.UnixMilli())}, suspect, func() error {
@@ -78,8 +78,8 @@ func (s *survey) checkHead(ctx context.Context) error {
 		return nil // sealing has verified them
 	}
 	problem, failure := problemOf(err)
-	if problem != "" {
-		s.add(damage.Finding{Kind: damage.Head, First: next, Last: next, Problem: err.Error(), Critical: true})
+	if problem != noProblem {
+		s.add(damage.Finding{Kind: damage.Head, First: next, Last: next, Problem: err.Error(), Unreadable: problem.unreadable, Critical: true})
 	}
 	return failure
 }
@@ -111,11 +111,11 @@ func (s *survey) checkDataKey(ctx context.Context) error {
 		} else if err == nil && !bytes.Equal(b, s.want.DataKey) {
 			err = fmt.Errorf("%w: it differs from the copy in etcd", errMismatch)
 		}
-		if problem, err = problemOf(err); problem == "" {
+		if problem, err = problemOf(err); problem == noProblem {
 			return err
 		}
 	}
-	s.add(damage.Finding{Kind: damage.DataKey, Key: newest, Version: keys.Version(newest), Problem: problem, Critical: true})
+	s.add(problem.describe(damage.Finding{Kind: damage.DataKey, Key: newest, Version: keys.Version(newest), Critical: true}))
 	return nil
 }
 

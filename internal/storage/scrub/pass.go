@@ -28,7 +28,7 @@ type Expected struct {
 type Options struct {
 	// Rate bounds the bytes read per second; 0 is no limit.
 	Rate int64
-	// Recheck reads only what is known to be damaged. Missing objects are still found.
+	// Recheck reads only what is known to be damaged or unreadable. Missing objects are still found.
 	Recheck bool
 	// Repair and Progress may be nil. Progress counts bytes.
 	Repair   *Repair
@@ -45,7 +45,7 @@ type Pass struct {
 	// Guard fails if the bucket is no longer the caller's. It is called before every write.
 	Guard func(context.Context) error
 
-	read        map[object]string // the problem of each object that was read; "": none
+	read        map[object]outcome
 	done, total int64
 	repaired    []damage.Finding
 }
@@ -53,12 +53,18 @@ type Pass struct {
 // object is one version of an object.
 type object struct{ key, version string }
 
+// outcome is the result of reading an object.
+type outcome struct {
+	problem
+	provisional bool // it was unreadable, and is tried once more
+}
+
 // Result is the outcome of a Pass.
 type Result struct {
 	Damage   []damage.Finding // that remains
 	Repaired []damage.Finding
 	Bytes    int64
-	// NeedsSnapshot is set if the furthest snapshot, or the log after it, is damaged.
+	// NeedsSnapshot is set if the furthest snapshot, or the log after it, is damaged or unreadable.
 	NeedsSnapshot bool
 }
 
@@ -76,7 +82,7 @@ var errUnsettled = errors.New("the objects keep changing")
 // Run scrubs the shard. After an error, another Run does not read the same objects again.
 func (p *Pass) Run(ctx context.Context) (Result, error) {
 	if p.read == nil {
-		p.read = map[object]string{}
+		p.read = map[object]outcome{}
 	}
 	s, err := p.settle(ctx)
 	var failed error

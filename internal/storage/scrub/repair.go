@@ -45,7 +45,7 @@ func (s *survey) repair(ctx context.Context) (failed error) {
 			}
 		case damage.Log, damage.Gap:
 			err = s.repairLog(ctx, f)
-			if problem, _ := problemOf(err); problem != "" && f.Critical {
+			if problem, _ := problemOf(err); problem != noProblem && f.Critical {
 				err = s.bridge(ctx, f)
 			}
 		}
@@ -65,7 +65,7 @@ func (s *survey) put(ctx context.Context, key string, body io.ReaderAt, size int
 	if err = cmp.Or(err, s.Guard(ctx)); err != nil {
 		return err
 	}
-	maps.DeleteFunc(s.read, func(o object, _ string) bool { return o.key == key })
+	maps.DeleteFunc(s.read, func(o object, _ outcome) bool { return o.key == key })
 	return s.Store.PutFile(ctx, key, body, size, s3segments.PutOptions{IfNoneMatch: existing.Version(key) == "", Metadata: metadata})
 }
 
@@ -123,7 +123,7 @@ func (s *survey) repairLog(ctx context.Context, f damage.Finding) error {
 	if err == nil && end.Seq == 0 && f.Key != "" { // the last segment: only its metadata is left
 		var own s3segments.ObjectInfo
 		own, err = s.Store.Head(ctx, f.Key)
-		_, _ = fmt.Sscanf(own.Metadata["position"], "seq %d epoch %d chain %x", &end.Seq, &end.Epoch, &end.Chain) // or no path is found
+		end, _ = own.Position() // or no path is found
 	}
 	if err != nil {
 		return err
@@ -184,7 +184,7 @@ func (s *survey) bridge(ctx context.Context, f damage.Finding) error {
 		if err == nil {
 			err = job.Run(ctx, m)
 		}
-		if problem, err := problemOf(err); problem == "" {
+		if problem, err := problemOf(err); problem == noProblem {
 			return err
 		}
 	}

@@ -131,7 +131,7 @@ func (s *Scrubber) work(ctx context.Context, shard int, d *duty) error {
 			return err
 		}
 		for _, f := range st.Damage {
-			c.Logger.Error("scrubbing has found damage in object storage", "damage", f.String(), "critical", f.Critical)
+			c.Logger.Error("scrubbing has found damage in object storage", "damage", f.String(), "state", f.State(), "critical", f.Critical)
 		}
 		if d.pass, d.retry = nil, (Backoff{}); shard == s.Shard {
 			s.AfterPass(ctx)

@@ -18,7 +18,7 @@ func finish(ctx context.Context, c *clusterlog.Cluster, p *Pass) (Status, error)
 	r, failure := p.Run(ctx)
 	s, err := update(ctx, c.Etcd, c.Name, p.Shard, func(s *Status) {
 		if failure != nil {
-			s.Error = failure.Error()
+			s.noteFailure(p.Shard, failure)
 		} else {
 			s.Note(r, p.Recheck, time.Now())
 		}

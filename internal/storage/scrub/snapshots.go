@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"crypto/sha256"
-	"errors"
 	"fmt"
 	"io"
 	"slices"
@@ -16,8 +15,6 @@ import (
 
 // partSize is how much of a file one request reads.
 const partSize = 8 << 20
-
-var errMismatch = errors.New("checksum mismatch")
 
 func manifestKey(name string) string { return "snapshots/" + name + "/manifest.json" }
 
@@ -43,8 +40,13 @@ func (s *survey) checkSnapshots(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		if part != nil && !sum.Manifest.Cut {
-			s.bases = append(s.bases, base{sum.Name, part.Position.Seq, intact, sum.Manifest.FromNode, sum.Manifest.Supersedes})
+		standIn, err := snapshot.StandIn(ctx, s.repo, s.snapshots, sum, s.Shard)
+		if err != nil {
+			return err
+		}
+		m := cmp.Or(sum.Manifest, standIn)
+		if part := partOf(m, s.Shard); part != nil && !m.Cut {
+			s.bases = append(s.bases, base{sum.Name, part.Position.Seq, intact, m.FromNode, m.Supersedes})
 		}
 	}
 	return nil
@@ -57,16 +59,21 @@ func (s *survey) checkSnapshot(ctx context.Context, sum snapshot.Summary, part *
 		_, done := s.read[object{key, f.Version}]
 		switch {
 		case f.Version == "":
-			f.Problem = missing
-		case s.Recheck && !done && i >= 0 && s.recorded[i].Version == f.Version && len(s.repaired) == 0:
+			f = missing.describe(f)
+		case s.Recheck && !done && i >= 0 && s.recorded[i].Version == f.Version && !s.recorded[i].Unreadable && len(s.repaired) == 0:
 			f.Problem = s.recorded[i].Problem // it may be large
 		default:
-			f.Problem, err = s.examine(object{key, f.Version}, obvious || i >= 0, read)
+			var p problem
+			p, err = s.examine(object{key, f.Version}, obvious || i >= 0, read)
+			f = p.describe(f)
 		}
 		if f.Problem != "" {
 			s.add(f)
 		}
 		return f.Problem == "" && err == nil
+	}
+	if o := (object{manifestKey(sum.Name), s.files.Version(manifestKey(sum.Name))}); sum.Err != nil && s.read[o].problem == noProblem {
+		delete(s.read, o) // it has failed since
 	}
 	intact = check(damage.Manifest, manifestKey(sum.Name), sum.Err != nil, func() error {
 		if sum.Err != nil {
@@ -79,9 +86,31 @@ func (s *survey) checkSnapshot(ctx context.Context, sum snapshot.Summary, part *
 		if size := s.files[part.RDB.Key].Size; size != part.RDB.Size {
 			return fmt.Errorf("%w: it has %d bytes instead of %d", errMismatch, size, part.RDB.Size)
 		}
+		if offset := s.unreadableAt(part.RDB.Key); offset > 0 && offset < part.RDB.Size { // saves reading up to it each time
+			if _, err := readPart(ctx, s.Store, part.RDB, offset, nil); err != nil {
+				return err
+			}
+		}
 		return s.readFile(ctx, s.Store, part.RDB, io.Discard)
 	})
 	return intact, err
+}
+
+// unreadableAt returns the offset at which a file was last unreadable, or 0.
+func (s *survey) unreadableAt(key string) int64 {
+	last, done := s.read[object{key, s.files.Version(key)}]
+	if i := slices.IndexFunc(s.recorded, func(f damage.Finding) bool { return f.Key == key }); i >= 0 && !done {
+		return s.recorded[i].Offset
+	}
+	return last.offset
+}
+
+func readPart(ctx context.Context, store *s3segments.Store, f snapshot.File, offset int64, spare []byte) ([]byte, error) {
+	b, err := store.GetRangeInto(ctx, f.Key, offset, min(partSize, f.Size-offset), spare)
+	if err != nil {
+		return nil, partError{err, offset}
+	}
+	return b, nil
 }
 
 func checksumOf(b []byte) string { return fmt.Sprintf("sha256:%x", sha256.Sum256(b)) }
@@ -101,7 +130,7 @@ func readManifest(ctx context.Context, store *s3segments.Store, m *snapshot.Mani
 	}
 	for _, part := range m.Shards {
 		file, err := store.Head(ctx, part.RDB.Key)
-		if err != nil && !errors.Is(err, s3segments.ErrNotFound) {
+		if s3segments.Classify(err) == s3segments.FaultOutage {
 			return nil, nil, err
 		}
 		for name, want := range map[string]string{"checksum": "sha256:" + part.RDB.SHA256, "digest": part.Digest, "position": part.Position.String()} {
@@ -118,7 +147,7 @@ func (p *Pass) readFile(ctx context.Context, store *s3segments.Store, f snapshot
 	sum := sha256.New()
 	var b []byte
 	for offset := int64(0); offset < f.Size; offset += partSize {
-		if b, err = store.GetRangeInto(ctx, f.Key, offset, min(partSize, f.Size-offset), b); err != nil {
+		if b, err = readPart(ctx, store, f, offset, b); err != nil {
 			return err
 		}
 		for piece := range slices.Chunk(b, 64<<10) { // hashing cannot be preempted, and would delay a node's garbage collector

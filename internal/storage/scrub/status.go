@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"slices"
 	"strconv"
@@ -13,6 +14,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/redoubtdb/redoubt/internal/storage/damage"
+	"github.com/redoubtdb/redoubt/s3segments"
 )
 
 // The defaults of a Schedule.
@@ -86,6 +88,17 @@ func (s *Status) Note(r Result, recheck bool, now time.Time) {
 	}
 	if s.Damage, s.NeedsSnapshot, s.Error = listed, r.NeedsSnapshot, ""; !recheck {
 		s.Verified, s.Bytes = now.UTC(), r.Bytes
+	}
+}
+
+// noteFailure records why a pass did not finish. It continues after any unreadable object, except those that say whose log
+// the bucket holds. A starting node needs them too.
+func (s *Status) noteFailure(shard int, err error) {
+	s.Error = err.Error()
+	e, ok := errors.AsType[*s3segments.UnreadableError](err)
+	if ok && !slices.ContainsFunc(s.Damage, func(f damage.Finding) bool { return f.Key == e.Key }) {
+		s.Damage = slices.Insert(s.Damage, 0, damage.Finding{Kind: damage.Record, Shard: shard, Key: e.Key, Problem: e.Reason, Unreadable: true, Critical: true})
+		s.Found++
 	}
 }
 

@@ -2,14 +2,12 @@ package scrub
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 
 	"github.com/redoubtdb/redoubt/internal/storage/damage"
 	"github.com/redoubtdb/redoubt/s3segments"
 	"github.com/redoubtdb/redoubt/snapshot"
-	"github.com/redoubtdb/redoubt/wal"
 )
 
 // survey is one listing of a shard's objects, and what is wrong with them.
@@ -31,8 +29,6 @@ type survey struct {
 	intact        []s3segments.SegmentInfo
 	needsSnapshot bool
 }
-
-const missing = "missing"
 
 func openRepo(store *s3segments.Store) *snapshot.Repo {
 	return snapshot.Open(store, store.Cluster(), snapshot.Options{})
@@ -84,37 +80,23 @@ func (s *survey) add(f damage.Finding) {
 	s.found = append(s.found, f)
 }
 
-// examine returns an object's problem, or "". It calls read at most once in a pass. suspect says that damage is recorded.
-func (s *survey) examine(o object, suspect bool, read func() error) (string, error) {
-	if problem, done := s.read[o]; done || (s.Recheck || s.confirming) && !suspect {
-		return problem, nil
+// examine returns an object's problem. It calls read at most once in a pass, except that the next survey tries an
+// unreadable object a second time. suspect says that a finding is recorded.
+func (s *survey) examine(o object, suspect bool, read func() error) (problem, error) {
+	last, done := s.read[o]
+	if done && !last.provisional || !done && (s.Recheck || s.confirming) && !suspect {
+		return last.problem, nil
 	}
 	problem, err := problemOf(read())
 	if err == nil {
-		s.read[o] = problem
+		s.read[o] = outcome{problem, problem.unreadable && !done}
 	}
 	return problem, err
 }
 
-// problemOf tells damage from a failure to look.
-func problemOf(err error) (string, error) {
-	var segment *s3segments.DamagedError
-	switch {
-	case err == nil, errors.Is(err, wal.ErrNewerFormat):
-		return "", err
-	case errors.Is(err, s3segments.ErrNotFound), errors.Is(err, snapshot.ErrNotFound):
-		return missing, nil
-	case errors.As(err, &segment):
-		return segment.Err.Error(), nil
-	case errors.Is(err, wal.ErrCorrupt), errors.Is(err, snapshot.ErrDamaged), errors.Is(err, errMismatch):
-		return err.Error(), nil
-	}
-	return "", err
-}
-
 // record stores the findings if they have changed.
 func (s *survey) record(ctx context.Context) error {
-	if slices.Equal(s.found, s.recorded) {
+	if slices.Equal(s.found, s.recorded) && (len(s.found) > 0 || !s.files.HasFindings(s.Shard)) {
 		return nil
 	}
 	if err := s.Guard(ctx); err != nil {

@@ -62,13 +62,7 @@ func recoverFromBucket(t *testing.T, access stores.S3Access) testCluster {
 	must(t, client.Set(t.Context(), "before", large, 0).Err())
 	run(t, lost.Command("snapshot", "create"), 0)
 	must(t, client.Set(t.Context(), "after", large, 0).Err())
-	testenv.Eventually(t, timeout, "the log is in the bucket", func(ctx context.Context) error {
-		info := client.InfoMap(ctx, "redoubt")
-		if sealed, committed := info.Item("Redoubt", "seq_sealed"), info.Item("Redoubt", "seq_committed"); sealed == "" || sealed != committed {
-			return fmt.Errorf("sealed %q of %q: %v", sealed, committed, info.Err())
-		}
-		return nil
-	})
+	awaitSeal(t, client)
 	node.Kill()
 	lost.etcd.Kill(0)
 
@@ -81,6 +75,17 @@ func recoverFromBucket(t *testing.T, access stores.S3Access) testCluster {
 		}
 	}
 	return recovered
+}
+
+func awaitSeal(t *testing.T, client *redis.Client) {
+	t.Helper()
+	testenv.Eventually(t, timeout, "the log is in the bucket", func(ctx context.Context) error {
+		info := client.InfoMap(ctx, "redoubt")
+		if sealed, committed := info.Item("Redoubt", "seq_sealed"), info.Item("Redoubt", "seq_committed"); sealed == "" || sealed != committed {
+			return fmt.Errorf("sealed %q of %q: %v", sealed, committed, info.Err())
+		}
+		return nil
+	})
 }
 
 type testCluster struct {

@@ -54,13 +54,15 @@ func createBucket(t *testing.T, p *testenv.Process, access stores.S3Access) {
 	}))
 }
 
-func startMinIO(t *testing.T) stores.S3Access {
+func startMinIO(t *testing.T) stores.S3Access { return startMinIOIn(t, t.TempDir()) }
+
+func startMinIOIn(t *testing.T, dir string) stores.S3Access {
 	port, access := newAccess(t)
 	env := []string{
 		"MINIO_ROOT_USER=" + access.AccessKey, "MINIO_ROOT_PASSWORD=" + access.SecretKey,
 		"MINIO_UPDATE=off", "MINIO_BROWSER=off", "MINIO_CALLHOME_ENABLE=off",
 	}
-	createBucket(t, testenv.Start(t, server(t, "minio/bin/minio", env, "server", fmt.Sprint("--address=127.0.0.1:", port), t.TempDir())), access)
+	createBucket(t, testenv.Start(t, server(t, "minio/bin/minio", env, "server", fmt.Sprint("--address=127.0.0.1:", port), dir)), access)
 	return access
 }
 

@@ -28,7 +28,7 @@ func ScrubRows(label string, s scrub.Status, now time.Time) [][2]string {
 	}
 	rows := [][2]string{{label, text}}
 	for _, f := range s.Damage {
-		rows = append(rows, [2]string{"damaged", f.String()})
+		rows = append(rows, [2]string{f.State(), f.String()})
 	}
 	return rows
 }

@@ -54,7 +54,7 @@ func reportPause(cmd *cobra.Command, addr string) (onPause func(primary bool), o
 // save the data that nodes hold.
 func saveHint(ctx context.Context, s *target.Session, err error) error {
 	lost := false
-	for _, is := range []error{s3segments.ErrMissing, s3segments.ErrNotFound, snapshot.ErrDamaged, wal.ErrCorrupt, wal.ErrChain, wal.ErrGap} {
+	for _, is := range []error{s3segments.ErrMissing, s3segments.ErrNotFound, s3segments.ErrUnreadable, snapshot.ErrDamaged, wal.ErrCorrupt, wal.ErrChain, wal.ErrGap} {
 		lost = lost || errors.Is(err, is)
 	}
 	if !lost {

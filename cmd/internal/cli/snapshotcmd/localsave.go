@@ -94,7 +94,7 @@ func checkSealed(ctx context.Context, segments *s3segments.Shard, at wal.Positio
 			continue
 		}
 		switch sealed, err := segments.PositionAt(ctx, info, at.Seq); {
-		case s3segments.Unreadable(err):
+		case s3segments.MissingOrDamaged(err):
 		case err != nil || sealed == at:
 			return err
 		default:

@@ -37,7 +37,7 @@ func claimOn(ctx context.Context, s *target.Session, name string) (claim, error)
 		return unclaimed, nil
 	}
 	m, err := s.Repo().Show(ctx, name)
-	if errors.Is(err, snapshot.ErrNotFound) || errors.Is(err, snapshot.ErrDamaged) {
+	if snapshot.Classify(err).OfObject() {
 		return unclaimed, nil // the control plane neither restores nor removes such a snapshot
 	} else if err != nil {
 		return unclaimed, err

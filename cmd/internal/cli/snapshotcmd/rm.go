@@ -102,6 +102,9 @@ func checkRemovable(ctx context.Context, s *target.Session, name string) error {
 	var doomed *snapshot.Manifest
 	for _, sum := range all {
 		if sum.Name == name {
+			if errors.Is(sum.Err, s3segments.ErrUnreadable) {
+				return fmt.Errorf("snapshot %s may be needed: %w", name, sum.Err)
+			}
 			doomed = sum.Manifest
 		}
 	}
@@ -156,7 +159,7 @@ func otherBase(ctx context.Context, repo *snapshot.Repo, all []snapshot.Summary,
 		}
 		name = furthest.Name
 		base := all[slices.IndexFunc(all, named)]
-		if err := snapshot.CheckFiles(ctx, repo, base.Manifest); !errors.Is(err, snapshot.ErrDamaged) {
+		if err := snapshot.CheckFiles(ctx, repo, base.Manifest); !snapshot.Classify(err).OfObject() {
 			return []snapshot.Summary{base}, err
 		}
 	}

@@ -20,6 +20,7 @@ import (
 	"github.com/redoubtdb/redoubt/internal/storage/clusterlog"
 	"github.com/redoubtdb/redoubt/internal/storage/level"
 	"github.com/redoubtdb/redoubt/internal/storage/ownership"
+	"github.com/redoubtdb/redoubt/internal/test/badobjects"
 	"github.com/redoubtdb/redoubt/internal/test/bubble"
 	"github.com/redoubtdb/redoubt/internal/test/keytest"
 	"github.com/redoubtdb/redoubt/internal/test/sim/fabric"
@@ -81,7 +82,8 @@ type site struct {
 	*clusterlog.Cluster
 	t           *testing.T
 	local, far  link
-	remote      *s3segments.Store // the bucket, through far
+	bad         badobjects.Transport // behind both
+	remote      *s3segments.Store    // the bucket, through far
 	terms       map[int]*etcdfence.Term
 	master      *masterkey.Keys
 	encrypter   *wal.Encrypter
@@ -93,6 +95,7 @@ func newSite(t *testing.T) *site {
 	s := &site{t: t, terms: map[int]*etcdfence.Term{}}
 	host := network.Host("client")
 	cfg := new(mems3.Server).Config(host, name)
+	s.bad.Next, cfg.Transport = cfg.Transport, &s.bad
 	open := func(l *link) *s3segments.Store {
 		cfg := cfg
 		l.next, cfg.Transport, cfg.Attempts, cfg.AttemptTimeout = cfg.Transport, l, 1, time.Hour

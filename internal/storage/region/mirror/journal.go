@@ -96,10 +96,10 @@ func (j *journal) fetch(ctx context.Context, n uint64) (c Catalog, _ error) {
 	return c, nil
 }
 
-// renew stores a catalog that was read earlier under the next number, if its object has been damaged since.
+// renew stores a catalog that was read earlier under the next number, if its object has become damaged or unreadable.
 func (j *journal) renew(ctx context.Context, c Catalog) (damaged bool, _ error) {
 	stored, err := j.fetch(ctx, c.Number)
-	if err == nil && bytes.Equal(encode(stored), encode(c)) || err != nil && !errors.Is(err, wal.ErrCorrupt) {
+	if err == nil && bytes.Equal(encode(stored), encode(c)) || err != nil && !errors.Is(err, wal.ErrCorrupt) && !errors.Is(err, s3segments.ErrUnreadable) {
 		return false, err
 	}
 	c.Number++

@@ -89,7 +89,7 @@ func (s *shardLog) enqueue(ctx context.Context) error {
 		return i.Last > s.sealed.Seq || i.Key == s.damaged || s.mode.Lost.Has(i.Last, i.Epoch)
 	})
 	if s.queue, err = s3segments.Chain(infos, s.end.Seq+1, s.sealed.Seq); err != nil && s.damaged != "" {
-		err = fmt.Errorf("segment %s is damaged: %w", s.damaged, err)
+		err = fmt.Errorf("segment %s is damaged or unreadable: %w", s.damaged, err)
 	}
 	s.damaged = "" // it may be repaired
 	return err
@@ -110,7 +110,7 @@ func (l *logCopier) copyBase(ctx context.Context, s *shardLog, publish publisher
 		if err != nil || part.Position.Seq <= s.end.Seq {
 			return err
 		}
-		if err := unlessStaged(l.copyBaseOnce(ctx, m, publish)); unusable(err) {
+		if err := unlessStaged(l.copyBaseOnce(ctx, m, publish)); unusable(err) || errors.Is(err, s3segments.ErrUnreadable) && !m.Supersedes {
 			l.log.Warn("skipping a snapshot", "err", err)
 			continue
 		} else if err != nil {

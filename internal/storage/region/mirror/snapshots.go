@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/internal/storage/clusterlog"
+	"github.com/redoubtdb/redoubt/s3segments"
 	"github.com/redoubtdb/redoubt/snapshot"
 )
 
@@ -42,14 +43,18 @@ func unusable(err error) bool {
 	return errors.Is(err, snapshot.ErrDamaged) || errors.Is(err, snapshot.ErrNotFound) || errors.Is(err, snapshot.ErrNameTaken)
 }
 
+// retryUnreadable is long because each attempt downloads a snapshot up to its unreadable part.
+const retryUnreadable = 5 * time.Minute
+
 // snapshotCopier copies the snapshots that the destination's logs cover.
 type snapshotCopier struct {
 	*destination
 	logs *logCopier
 
-	turn    turn
-	source  *snapshot.Catalog
-	handled map[string]time.Time // creation times of the source's snapshots that need no further request
+	turn      turn
+	source    *snapshot.Catalog
+	handled   map[string]time.Time // creation times of the source's snapshots that need no further request
+	postponed map[string]time.Time // when to try unreadable snapshots again
 }
 
 // covers reports whether a snapshot adds nothing to the destination's logs.
@@ -75,16 +80,20 @@ func (c *snapshotCopier) copy(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	c.handled = stillListed(c.handled, all)
+	c.handled, c.postponed = stillListed(c.handled, all), stillListed(c.postponed, all)
 	for _, s := range all {
 		m := s.Manifest
 		if errors.Is(s.Err, snapshot.ErrNewerFormat) {
 			return s.Err
 		}
-		if s.Err != nil || temporary(m) || c.handled[m.Name].Equal(m.CreatedAt) || !reached.covers(m) {
+		if s.Err != nil || temporary(m) || c.handled[m.Name].Equal(m.CreatedAt) || time.Now().Before(c.postponed[m.Name]) || !reached.covers(m) {
 			continue
 		}
-		if err := c.handle(ctx, m); unusable(err) {
+		if err := c.handle(ctx, m); errors.Is(err, s3segments.ErrUnreadable) {
+			c.log.Warn("postponing the copy of a snapshot", "snapshot", m.Name, "err", err)
+			c.postponed[m.Name] = time.Now().Add(retryUnreadable)
+			continue
+		} else if unusable(err) {
 			c.log.Warn("skipping a snapshot", "err", err)
 		} else if err != nil {
 			return err

@@ -74,7 +74,7 @@ func fetch(ctx context.Context, shards []*shardLog, out chan<- *s3segments.Verif
 		}
 		next := s.queue[0]
 		v, err := s.Log.Segments.Fetch(ctx, next, *s.end)
-		if s3segments.Unreadable(err) {
+		if s3segments.Classify(err).OfObject() {
 			s.damaged = next.Key
 		}
 		if err != nil {
@@ -115,7 +115,7 @@ func earliest(ctx context.Context, shards []*shardLog) (first *shardLog, _ error
 // peek reads the header of the next segment, once.
 func (s *shardLog) peek(ctx context.Context) (err error) {
 	if next := s.queue[0]; s.peeked.Last() != next.Last {
-		if s.peeked, err = s.Log.Segments.Header(ctx, next); s3segments.Unreadable(err) {
+		if s.peeked, err = s.Log.Segments.Header(ctx, next); s3segments.Classify(err).OfObject() {
 			s.damaged = next.Key
 		}
 	}

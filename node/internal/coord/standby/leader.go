@@ -100,7 +100,8 @@ func (l *Leader) step(ctx context.Context) error {
 		}
 		return l.publishSlots(ctx)
 	})
-	if errors.Is(err, bucketfeed.ErrGap) || s3segments.Unreadable(err) || err == nil && (at.Seq == 0 || time.Since(l.current) > snapshotsEvery) {
+	if errors.Is(err, bucketfeed.ErrGap) || s3segments.MissingOrDamaged(err) || errors.Is(err, s3segments.ErrUnreadable) ||
+		err == nil && (at.Seq == 0 || time.Since(l.current) > snapshotsEvery) {
 		l.current = time.Now()
 		next, failed := l.Feed.Skip(ctx, at)
 		if failed == nil && next.Seq > at.Seq {
@@ -115,7 +116,7 @@ func (l *Leader) step(ctx context.Context) error {
 func (l *Leader) catchUp(ctx context.Context, to etcdfence.Sealed) error {
 	_, err := l.Segments.Read(ctx, l.Data.Position(), to.Seq, func(e *wal.Entry) error { return l.apply(ctx, e) })
 	switch {
-	case errors.Is(err, s3segments.ErrMissing), s3segments.Unreadable(err):
+	case errors.Is(err, s3segments.ErrMissing), s3segments.MissingOrDamaged(err):
 		return fmt.Errorf("%w: %v", ErrBehind, err)
 	case err != nil:
 		return err
