@@ -15,6 +15,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
 	"github.com/aws/smithy-go"
 	smithyhttp "github.com/aws/smithy-go/transport/http"
+	"github.com/redoubtdb/redoubt/internal/storage/bucketkeys"
 )
 
 // Clock lists one object and returns the service's time, cut to the second; zero if it does not
@@ -66,7 +67,7 @@ func (s *Store) HarmfulRules(ctx context.Context) (names []string, err error) {
 		return nil, err
 	}
 	for _, rule := range out.Rules {
-		if harms(rule) && (covers(rule, s.prefix+"shards/") || covers(rule, s.prefix+"snapshots/")) {
+		if harms(rule) && (covers(rule, s.prefix+bucketkeys.Shards) || covers(rule, s.prefix+bucketkeys.Snapshots)) {
 			names = append(names, cmp.Or(aws.ToString(rule.ID), "(unnamed)"))
 		}
 	}

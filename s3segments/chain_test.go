@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/redoubtdb/redoubt/internal/storage/bucketkeys"
 	"pgregory.net/rapid"
 )
 
@@ -220,7 +221,7 @@ func TestNames(t *testing.T) {
 		"00000000000000000001-00000000000000000020-9223372036854775808.seg", "00000000000000000001-00000000000000000020-3-4.seg",
 		"+0000000000000000001-00000000000000000020-3.seg",
 	} {
-		if got, ok := parseSegment(7, ObjectInfo{Key: segmentsPrefix(7) + name}); ok {
+		if got, ok := parseSegment(7, ObjectInfo{Key: bucketkeys.Segments(7) + name}); ok {
 			t.Errorf("%q is taken for %+v", name, got)
 		}
 	}

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"path"
 	"strings"
+
+	"github.com/redoubtdb/redoubt/internal/storage/bucketkeys"
 )
 
 // A log grows at its end, so who has compared the old segments once need not list them again. The
@@ -15,7 +17,7 @@ import (
 const lateSuffix = ".note"
 
 // latePrefix begins the keys of the notes, which sort after all segments.
-func latePrefix(shard int) string { return segmentsPrefix(shard) + "late-" }
+func latePrefix(shard int) string { return bucketkeys.Segments(shard) + "late-" }
 
 // noteIfLate leaves a note if a segment begins after the one under key does. That one must be
 // stored already: whoever lists after a later one has appeared then finds it without a note.
@@ -36,11 +38,11 @@ func (s *Shard) noteIfLate(ctx context.Context, key string, first uint64) error 
 // first. enough is false if there may be others among these by now: List has them all.
 func (s *Shard) ListRecent(ctx context.Context, first uint64) (infos []SegmentInfo, enough bool, err error) {
 	var late []string
-	err = s.store.ListAfter(ctx, segmentsPrefix(s.n), beforeSegments(s.n, first), func(o ObjectInfo) error {
+	err = s.store.ListAfter(ctx, bucketkeys.Segments(s.n), beforeSegments(s.n, first), func(o ObjectInfo) error {
 		if info, ok := parseSegment(s.n, o); ok {
 			infos = append(infos, info)
 		} else if name, ok := strings.CutPrefix(o.Key, latePrefix(s.n)); ok {
-			late = append(late, segmentsPrefix(s.n)+strings.TrimSuffix(name, lateSuffix))
+			late = append(late, bucketkeys.Segments(s.n)+strings.TrimSuffix(name, lateSuffix))
 		}
 		return nil
 	})

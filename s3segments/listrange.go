@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"math"
 	"slices"
+
+	"github.com/redoubtdb/redoubt/internal/storage/bucketkeys"
 )
 
 const (
@@ -21,7 +23,7 @@ var errListed = errors.New("s3segments: listed far enough")
 // each calls fn for the segments that begin with entry first or a later one, in the order of
 // their keys, until it returns false.
 func (s *Shard) each(ctx context.Context, first uint64, fn func(SegmentInfo) bool) error {
-	err := s.store.listAfter(ctx, segmentsPrefix(s.n), beforeSegments(s.n, first), smallPage, func(o ObjectInfo) error {
+	err := s.store.listAfter(ctx, bucketkeys.Segments(s.n), beforeSegments(s.n, first), smallPage, func(o ObjectInfo) error {
 		if info, ok := parseSegment(s.n, o); ok && !fn(info) {
 			return errListed
 		}
@@ -35,7 +37,7 @@ func (s *Shard) each(ctx context.Context, first uint64, fn func(SegmentInfo) boo
 
 // beforeSegments sorts just before the keys of the segments that begin with an entry.
 func beforeSegments(shard int, first uint64) string {
-	return fmt.Sprintf("%s%020d", segmentsPrefix(shard), first)
+	return fmt.Sprintf("%s%020d", bucketkeys.Segments(shard), first)
 }
 
 // beginning lists the segments whose first entry is one of first..last.

@@ -5,6 +5,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/redoubtdb/redoubt/internal/storage/bucketkeys"
 )
 
 const (
@@ -31,20 +33,17 @@ type SpillInfo struct {
 	LastModified time.Time
 }
 
-func segmentsPrefix(shard int) string { return fmt.Sprintf("shards/%04d/segments/", shard) }
-func spillsPrefix(shard int) string   { return fmt.Sprintf("shards/%04d/spills/", shard) }
-
 func segmentKey(shard int, first, last uint64, epoch int64) string {
-	return fmt.Sprintf("%s%020d-%020d-%d%s", segmentsPrefix(shard), first, last, epoch, segmentSuffix)
+	return fmt.Sprintf("%s%020d-%020d-%d%s", bucketkeys.Segments(shard), first, last, epoch, segmentSuffix)
 }
 
 func spillKey(shard int, seq uint64, epoch int64) string {
-	return fmt.Sprintf("%s%020d-%d%s", spillsPrefix(shard), seq, epoch, spillSuffix)
+	return fmt.Sprintf("%s%020d-%d%s", bucketkeys.Spills(shard), seq, epoch, spillSuffix)
 }
 
 // parseSegment reads the name that segmentKey makes.
 func parseSegment(shard int, o ObjectInfo) (SegmentInfo, bool) {
-	name, ok := strings.CutPrefix(o.Key, segmentsPrefix(shard))
+	name, ok := strings.CutPrefix(o.Key, bucketkeys.Segments(shard))
 	if !ok {
 		return SegmentInfo{}, false
 	}
@@ -58,7 +57,7 @@ func parseSegment(shard int, o ObjectInfo) (SegmentInfo, bool) {
 
 // parseSpill reads the name that spillKey makes.
 func parseSpill(shard int, o ObjectInfo) (SpillInfo, bool) {
-	name, ok := strings.CutPrefix(o.Key, spillsPrefix(shard))
+	name, ok := strings.CutPrefix(o.Key, bucketkeys.Spills(shard))
 	if !ok {
 		return SpillInfo{}, false
 	}

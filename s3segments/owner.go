@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/redoubtdb/redoubt/internal/storage/bucketkeys"
 	"github.com/redoubtdb/redoubt/wal"
 )
 
@@ -98,17 +99,15 @@ func (s *Shard) NotOwner(o Owner) error {
 	return &NotOwnerError{Owner: o, URL: s.store.URL(ownerKey(s.n, o.Generation))}
 }
 
-func ownersPrefix(shard int) string { return fmt.Sprintf("shards/%04d/owners/", shard) }
-
 func ownerKey(shard int, generation uint64) string {
-	return fmt.Sprintf("%s%020d%s", ownersPrefix(shard), generation, ownerSuffix)
+	return fmt.Sprintf("%s%020d%s", bucketkeys.Owners(shard), generation, ownerSuffix)
 }
 
 const ownerSuffix = ".json"
 
 // parseOwner reads a generation from an object's key.
 func parseOwner(shard int, key string) (uint64, bool) {
-	digits, ok := strings.CutPrefix(key, ownersPrefix(shard))
+	digits, ok := strings.CutPrefix(key, bucketkeys.Owners(shard))
 	digits, isOwner := strings.CutSuffix(digits, ownerSuffix)
 	if !ok || !isOwner || len(digits) != seqDigits {
 		return 0, false
@@ -128,7 +127,7 @@ func (s *Shard) Owner(ctx context.Context) (*Owner, error) {
 
 // newestOwner finds the record of the highest generation, which is 0 if there is none.
 func (s *Shard) newestOwner(ctx context.Context) (object ObjectInfo, newest uint64, err error) {
-	err = s.store.List(ctx, ownersPrefix(s.n), func(o ObjectInfo) error {
+	err = s.store.List(ctx, bucketkeys.Owners(s.n), func(o ObjectInfo) error {
 		if generation, ok := parseOwner(s.n, o.Key); ok && generation > newest {
 			object, newest = o, generation
 		}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/internal/base/large"
+	"github.com/redoubtdb/redoubt/internal/storage/bucketkeys"
 	"github.com/redoubtdb/redoubt/wal"
 )
 
@@ -38,12 +39,12 @@ func (s *Shard) Store() *Store { return s.store }
 
 // List returns the shard's segments in the order of their keys.
 func (s *Shard) List(ctx context.Context) ([]SegmentInfo, error) {
-	return list(ctx, s, segmentsPrefix(s.n), parseSegment)
+	return list(ctx, s, bucketkeys.Segments(s.n), parseSegment)
 }
 
 // ListSpills returns the shard's spilled entries in the order of their keys.
 func (s *Shard) ListSpills(ctx context.Context) ([]SpillInfo, error) {
-	return list(ctx, s, spillsPrefix(s.n), parseSpill)
+	return list(ctx, s, bucketkeys.Spills(s.n), parseSpill)
 }
 
 // list parses the objects below prefix; one of another name is nobody's and

@@ -6,11 +6,13 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/redoubtdb/redoubt/internal/storage/bucketkeys"
 )
 
 // Shards lists the shards that have objects, in ascending order. It takes one request per shard, however long the logs are.
 func (s *Store) Shards(ctx context.Context) (shards []int, err error) {
-	const folder = "shards/"
+	const folder = bucketkeys.Shards
 	found := errors.New("found the next shard")
 	for after := ""; ; {
 		err := s.listAfter(ctx, folder, after, 1, func(o ObjectInfo) error {

@@ -14,6 +14,7 @@ import (
 	"github.com/aws/smithy-go"
 
 	"github.com/redoubtdb/redoubt/internal/base/backoff"
+	"github.com/redoubtdb/redoubt/internal/storage/bucketkeys"
 )
 
 // A store that verifies its own checksums never delivers wrong bytes. MinIO answers 503 or cuts the body short, exactly as
@@ -121,7 +122,7 @@ func unreadableReason(err error) string {
 // findWitness returns another object that the store delivers, or "". It prefers the folder that begins with the owner
 // records, which every reader may read and no clean-up deletes.
 func (s *Store) findWitness(ctx context.Context, r objectRead) string {
-	for _, prefix := range []string{"shards/", ""} {
+	for _, prefix := range []string{bucketkeys.Shards, ""} {
 		var others []ObjectInfo
 		listed := s.probe(ctx, "ListObjectsV2", prefix, func(ctx context.Context, _ *attempt) error {
 			page, err := s.cli.ListObjectsV2(ctx, &s3.ListObjectsV2Input{Bucket: &s.bucket, Prefix: s.key(prefix), MaxKeys: aws.Int32(witnessesListed)})

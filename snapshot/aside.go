@@ -12,13 +12,14 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
+	"github.com/redoubtdb/redoubt/internal/storage/bucketkeys"
 	"github.com/redoubtdb/redoubt/s3segments"
 	"github.com/redoubtdb/redoubt/wal"
 )
 
 // asidePrefix is the folder for histories that were given up. Nodes, clean-ups and
 // recovery look for nothing there.
-const asidePrefix = "aside/"
+const asidePrefix = bucketkeys.Aside
 
 // Aside is a part of the log, or another history, that is given up and kept.
 type Aside struct {

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/redoubtdb/redoubt/internal/storage/bucketkeys"
 	"github.com/redoubtdb/redoubt/internal/storage/damage"
 	"github.com/redoubtdb/redoubt/s3segments"
 )
@@ -99,7 +100,7 @@ func (p *Plan) foundations(inv inventory) (all []*Manifest) {
 		all = append(all, kept[i].Manifest)
 	}
 	for _, s := range p.Shards {
-		folder := fmt.Sprintf("shards/%04d/segments/", s.Shard)
+		folder := bucketkeys.Segments(s.Shard)
 		if len(partsOf(removed, s.Shard)) == 0 && !slices.ContainsFunc(p.Delete, func(o PlanObject) bool { return strings.HasPrefix(o.Key, folder) }) {
 			continue
 		}

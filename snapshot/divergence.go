@@ -11,6 +11,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/redoubtdb/redoubt/internal/storage/bucketkeys"
 	"github.com/redoubtdb/redoubt/s3segments"
 	"github.com/redoubtdb/redoubt/wal"
 )
@@ -149,7 +150,7 @@ func (t divergedShard) moveObjects(ctx context.Context) (bool, error) {
 		return false, err
 	}
 	if tombstone != nil && tombstone.Position.Seq > t.point.Seq {
-		if err := r.store.Delete(ctx, tombstoneKey(t.shard)); err != nil {
+		if err := r.store.Delete(ctx, bucketkeys.Tombstone(t.shard)); err != nil {
 			return false, err
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/redoubtdb/redoubt/internal/storage/bucketkeys"
 	"github.com/redoubtdb/redoubt/internal/storage/rescue"
 	"github.com/redoubtdb/redoubt/s3segments"
 )
@@ -14,7 +15,7 @@ import (
 const PlanFormat = 1
 
 const (
-	gcPrefix = "gc/"
+	gcPrefix = bucketkeys.CleanUps
 	// planAge is how long the records of earlier clean-ups are kept.
 	planAge = 90 * 24 * time.Hour
 	// maxPlan bounds the objects of one plan; what is left is for the next one.
@@ -383,7 +384,7 @@ func checkObject(key string, kept func(string) bool) error {
 		return fmt.Errorf("%w: it deletes %s, which belongs to a snapshot that it keeps", ErrPlan, key)
 	case inSnapshot && "/"+file == manifestFile:
 		return fmt.Errorf("%w: it lists the manifest %s as a data object", ErrPlan, key)
-	case inSnapshot, strings.HasPrefix(key, gcPrefix), strings.HasPrefix(key, "shards/"):
+	case inSnapshot, strings.HasPrefix(key, gcPrefix), strings.HasPrefix(key, bucketkeys.Shards):
 		return nil
 	}
 	return fmt.Errorf("%w: %s is not an object that clean-up may delete", ErrPlan, key)

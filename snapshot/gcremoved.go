@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
+	"github.com/redoubtdb/redoubt/internal/storage/bucketkeys"
 	"github.com/redoubtdb/redoubt/wal"
 )
 
@@ -88,8 +89,8 @@ func (r *Repo) endOfLog(ctx context.Context, shard int, head Head) (*Tombstone, 
 // data keys, which open its files in snapshots of all shards.
 func (r *Repo) planDeletion(ctx context.Context, p *Plan, t Tombstone, logOnly bool) error {
 	had, why := p.Objects(), fmt.Sprintf("shard %d was removed, and the retention no longer needs it", t.Shard)
-	for _, folder := range []string{"segments", "spills", "rescue"} {
-		objects, err := r.objects(ctx, fmt.Sprintf("shards/%04d/%s/", t.Shard, folder))
+	for _, folder := range []string{bucketkeys.Segments(t.Shard), bucketkeys.Spills(t.Shard), bucketkeys.Rescue(t.Shard)} {
+		objects, err := r.objects(ctx, folder)
 		if err != nil {
 			return err
 		}

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/redoubtdb/redoubt/internal/storage/bucketkeys"
 	"github.com/redoubtdb/redoubt/internal/storage/level"
 	"github.com/redoubtdb/redoubt/wal"
 )
@@ -175,13 +176,13 @@ func DefaultName(t time.Time) string { return t.UTC().Format(nameTime) }
 const nameTime = "20060102T150405.000Z"
 
 const (
-	prefix       = "snapshots/"
-	manifestFile = "/manifest.json"
+	prefix       = bucketkeys.Snapshots
+	manifestFile = "/" + bucketkeys.ManifestFile
 )
 
-func manifestKey(name string) string { return prefix + name + manifestFile }
+func manifestKey(name string) string { return bucketkeys.Manifest(name) }
 
-func rdbKey(name string, shard int) string { return fmt.Sprintf("%s%s/%04d.rdb", prefix, name, shard) }
+func rdbKey(name string, shard int) string { return bucketkeys.SnapshotFile(name, shard) }
 
 // nameOf is the snapshot that an object belongs to, false when to none.
 func nameOf(key string) (name, file string, ok bool) {

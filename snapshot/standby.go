@@ -11,11 +11,12 @@ import (
 
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/base/moment"
+	"github.com/redoubtdb/redoubt/internal/storage/bucketkeys"
 	"github.com/redoubtdb/redoubt/s3segments"
 )
 
 // MirrorHeartbeatKey is the object in which a mirror reports how far it has copied.
-const MirrorHeartbeatKey = "mirror/heartbeat.json"
+const MirrorHeartbeatKey = bucketkeys.MirrorHeartbeat
 
 // ErrNotMirrored reports a point in time that a standby is not known to have reached.
 var ErrNotMirrored = errors.New("this standby may lack earlier writes of the primary region")

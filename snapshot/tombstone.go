@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/redoubtdb/redoubt/internal/storage/bucketkeys"
 	"github.com/redoubtdb/redoubt/s3segments"
 )
 
@@ -18,21 +19,19 @@ type Tombstone struct {
 	Time     time.Time `json:"time"`     // the shard has had no slots since
 }
 
-func tombstoneKey(shard int) string { return fmt.Sprintf("removed/%04d.json", shard) }
-
 // Tombstone returns a shard's tombstone, or nil if it has none. Error: ErrDamaged.
 func (r *Repo) Tombstone(ctx context.Context, shard int) (*Tombstone, error) {
 	// Depending on the right to list, S3 answers the GET of a missing object with 403, which would keep nodes from starting.
-	if found, err := r.objects(ctx, tombstoneKey(shard)); len(found) == 0 {
+	if found, err := r.objects(ctx, bucketkeys.Tombstone(shard)); len(found) == 0 {
 		return nil, err
 	}
-	b, err := r.store.Get(ctx, tombstoneKey(shard))
+	b, err := r.store.Get(ctx, bucketkeys.Tombstone(shard))
 	if err != nil {
 		return nil, err
 	}
 	t := &Tombstone{Shard: -1}
 	if err := json.Unmarshal(b, t); err != nil || t.Shard != shard {
-		return nil, fmt.Errorf("%w: %s does not describe shard %d", ErrDamaged, r.store.URL(tombstoneKey(shard)), shard)
+		return nil, fmt.Errorf("%w: %s does not describe shard %d", ErrDamaged, r.store.URL(bucketkeys.Tombstone(shard)), shard)
 	}
 	return t, nil
 }
@@ -45,7 +44,7 @@ func (r *Repo) putTombstone(ctx context.Context, t Tombstone) error {
 	if err := r.o.MayPublish(ctx); err != nil {
 		return err
 	}
-	err = r.store.Put(ctx, tombstoneKey(t.Shard), append(b, '\n'), s3segments.PutOptions{IfNoneMatch: true, Metadata: map[string]string{
+	err = r.store.Put(ctx, bucketkeys.Tombstone(t.Shard), append(b, '\n'), s3segments.PutOptions{IfNoneMatch: true, Metadata: map[string]string{
 		"kind": "removed shard", "engine": "redoubt", "cluster": r.cluster,
 	}})
 	if errors.Is(err, s3segments.ErrExists) {

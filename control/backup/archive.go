@@ -8,13 +8,13 @@ import (
 	"errors"
 	"fmt"
 	"path"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/redoubtdb/redoubt/control/reconcile"
 	"github.com/redoubtdb/redoubt/control/spec"
+	"github.com/redoubtdb/redoubt/internal/storage/bucketkeys"
 	"github.com/redoubtdb/redoubt/s3segments"
 	"github.com/redoubtdb/redoubt/snapshot"
 )
@@ -22,19 +22,16 @@ import (
 // Folders below Config.Store that hold clusters' folders.
 const (
 	live    = ""
-	deleted = "/_deleted" // not a valid cluster name
+	deleted = "/" + bucketkeys.DeletedFolder
 )
 
-const manifestFile = "manifest.json"
+const manifestFile = bucketkeys.ManifestFile
 
 // archives returns the two folders in which a snapshot of a deleted cluster can be. The second one is used if an earlier
 // cluster has left a snapshot with the same name.
 func archives(created time.Time) []string {
 	return []string{deleted, deleted + "/" + created.UTC().Format("20060102T150405.000000000Z")}
 }
-
-// snapshotObject matches the files of snapshots, including those that a recovery has set aside.
-var snapshotObject = regexp.MustCompile(`^(aside/[^/]+/)?snapshots/[^/]+/(manifest\.json|\d{4}\.rdb)$`)
 
 // storedSnapshot is a snapshot's folder in object storage.
 type storedSnapshot struct {
@@ -48,7 +45,7 @@ type storedSnapshot struct {
 func readSnapshots(ctx context.Context, store *s3segments.Store, objects []s3segments.ObjectInfo) (all []*storedSnapshot, err error) {
 	byFolder := map[string]*storedSnapshot{}
 	for _, o := range objects {
-		if !snapshotObject.MatchString(o.Key) {
+		if !bucketkeys.OfSnapshot(o.Key) {
 			continue
 		}
 		folder, file := path.Split(o.Key)

@@ -93,6 +93,7 @@ func TestPurgeKeepsWhatItCannotProveDisposable(t *testing.T) {
 		legacy, forgotten, operators := b.legacyResource("legacy"), b.resource("forgotten"), b.legacyResource("restore.copy.mine")
 		scheduled, deleting := b.resource(spec.AutomaticSnapshotName("shop", time.Now())), b.resource("deleting")
 		left := b.objects("shop", "dump.rdb", "nested/shards/0000/segments/a", "gc/plan.json", "removed/0003.json", "snapshots/unfinished/0000.rdb",
+			"snapshots/_damage/0000-0000000001.json",
 			"snapshots/damaged/manifest.json", "aside/x/snapshots/diverged/manifest.json", "aside/x/recovery-0000.json", "aside/x/shards/0000/segments/a")
 		must(t, b.Abandon(ctx, "copy", "shop"))
 		moved, err := b.For(legacy, deleting).Purge(ctx, "shop", []string{"legacy"}, noProgress)

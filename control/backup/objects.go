@@ -7,7 +7,6 @@ import (
 	"io"
 	"os"
 	"path"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -15,13 +14,14 @@ import (
 
 	"github.com/redoubtdb/redoubt/control/reconcile"
 	"github.com/redoubtdb/redoubt/internal/base/diskspace"
+	"github.com/redoubtdb/redoubt/internal/storage/bucketkeys"
 	"github.com/redoubtdb/redoubt/s3segments"
 )
 
 // part is how much of an object is in memory at a time.
 const part = 8 << 20
 
-func snapshotPrefix(name string) string { return "snapshots/" + name + "/" }
+func snapshotPrefix(name string) string { return bucketkeys.Snapshot(name) }
 
 // fetch writes the object s3://bucket/path to a file.
 func (w *Worker) fetch(ctx context.Context, uri string, f *os.File) error {
@@ -48,11 +48,6 @@ func copyTo(ctx context.Context, store *s3segments.Store, key string, f io.Write
 	}
 	return nil
 }
-
-// clusterObject matches the objects of a cluster other than snapshots. Anything else under its prefix is an
-// operator's, or belongs to a deployment whose --store is that prefix.
-var clusterObject = regexp.MustCompile(`^((aside/[^/]+/)?shards/\d{4}/.+|(gc|removed|aside/[^/]+)/[^/]+\.json|` +
-	`pair/((\d+|report)\.json|levels/[^/]+/\d+)|mirror/((heartbeat|profile)\.json|(catalog|control/state|_server/(revisions|generations))/[^/]+|staged/.+))$`)
 
 // Purge moves the snapshots to keep, deletes the cluster's objects, then its keys in
 // etcd. A term that somebody still has ends first. When it returns, a cluster of the same
@@ -89,9 +84,7 @@ func (w *Worker) Purge(ctx context.Context, cluster string, keep []string, progr
 		return moved, w.purgeKeys(ctx, cluster)
 	}
 	progress("deleting objects")
-	objects = slices.DeleteFunc(objects, func(o s3segments.ObjectInfo) bool {
-		return !clusterObject.MatchString(o.Key) && !snapshotObject.MatchString(o.Key)
-	})
+	objects = slices.DeleteFunc(objects, func(o s3segments.ObjectInfo) bool { return !bucketkeys.OfCluster(o.Key) })
 	if err := deleteObjects(ctx, from, objects); err != nil {
 		return nil, err
 	}

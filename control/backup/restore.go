@@ -12,6 +12,7 @@ import (
 
 	"github.com/redoubtdb/redoubt/control/reconcile"
 	"github.com/redoubtdb/redoubt/internal/base/backoff"
+	"github.com/redoubtdb/redoubt/internal/storage/bucketkeys"
 	"github.com/redoubtdb/redoubt/s3segments"
 )
 
@@ -92,7 +93,7 @@ func (w *Worker) Abandon(ctx context.Context, cluster, source string) error {
 		return err
 	}
 	defer store.Close()
-	objects, err := list(ctx, store, "snapshots/"+carrier(cluster))
+	objects, err := list(ctx, store, bucketkeys.Snapshots+carrier(cluster))
 	if err != nil {
 		return err
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/redoubtdb/redoubt/internal/base/backoff"
 	"github.com/redoubtdb/redoubt/internal/crypto/keyring"
 	"github.com/redoubtdb/redoubt/internal/crypto/pki"
+	"github.com/redoubtdb/redoubt/internal/storage/bucketkeys"
 	"github.com/redoubtdb/redoubt/internal/storage/clusterlog"
 	"github.com/redoubtdb/redoubt/internal/storage/region/pairing"
 	"github.com/redoubtdb/redoubt/internal/storage/region/pairing/pairstore"
@@ -22,7 +23,7 @@ import (
 
 const (
 	// profileKey is the object in which a paired region describes itself, in its own bucket. It is overwritten.
-	profileKey = "mirror/profile.json"
+	profileKey = bucketkeys.MirrorProfile
 	caPurpose  = "region's CA"
 
 	profilePoll = 2 * time.Second

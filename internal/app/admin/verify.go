@@ -7,6 +7,7 @@ import (
 
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/crypto/keyring"
+	"github.com/redoubtdb/redoubt/internal/storage/bucketkeys"
 	"github.com/redoubtdb/redoubt/internal/storage/logread"
 	"github.com/redoubtdb/redoubt/s3segments"
 	"github.com/redoubtdb/redoubt/snapshot"
@@ -127,7 +128,7 @@ func (v *verifier) verify(ctx context.Context) error {
 // markSnapshots notes where the snapshots stand.
 func (v *verifier) markSnapshots(ctx context.Context, all []snapshot.Summary, tail uint64) {
 	for _, sum := range all {
-		object := v.store.URL("snapshots/" + sum.Name + "/manifest.json")
+		object := v.store.URL(bucketkeys.Manifest(sum.Name))
 		if e, ok := errors.AsType[*s3segments.UnreadableError](sum.Err); ok {
 			v.findUnreadable(e)
 			continue
@@ -166,7 +167,7 @@ func (v *verifier) checkStart(all []snapshot.Summary) {
 			return
 		}
 	}
-	v.find(v.store.URL("shards/"), "the log begins at entry %d, and no snapshot covers the earlier entries", v.report.First)
+	v.find(v.store.URL(bucketkeys.Shards), "the log begins at entry %d, and no snapshot covers the earlier entries", v.report.First)
 }
 
 // reached notes a place on the log and compares it with what claims to be there.
@@ -295,7 +296,7 @@ func (v *verifier) path(infos []s3segments.SegmentInfo, sealed uint64) ([]s3segm
 		case !errors.As(err, &hole):
 			return nil, err
 		}
-		v.find(v.store.URL(fmt.Sprintf("shards/%04d/segments/", v.shard.Number)), "%v", hole)
+		v.find(v.store.URL(bucketkeys.Segments(v.shard.Number)), "%v", hole)
 		if hole.From > next {
 			if chain, err = s3segments.Chain(infos, next, hole.From-1); err != nil {
 				return nil, err

@@ -10,6 +10,7 @@ import (
 
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/app/recovery"
+	"github.com/redoubtdb/redoubt/internal/storage/bucketkeys"
 	"github.com/redoubtdb/redoubt/internal/storage/clusterlog"
 	"github.com/redoubtdb/redoubt/internal/storage/region/bucketfeed"
 	"github.com/redoubtdb/redoubt/internal/storage/region/mirror"
@@ -60,7 +61,7 @@ func (r round) confirm(ctx context.Context) error {
 	case number(own) > r.Own.Number:
 		return errOvertaken
 	case number(own) < r.Own.Number || own.Region != r.Own.Region:
-		return fmt.Errorf("%s lacks record %d, which etcd has: the bucket has lost data, or is not this region's", r.cfg.Cluster.Store.URL("pair/"), r.Own.Number)
+		return fmt.Errorf("%s lacks record %d, which etcd has: the bucket has lost data, or is not this region's", r.cfg.Cluster.Store.URL(bucketkeys.Pair), r.Own.Number)
 	}
 	return r.owner(0).Check(ctx)
 }

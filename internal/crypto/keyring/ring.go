@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/internal/crypto/masterkey"
+	"github.com/redoubtdb/redoubt/internal/storage/bucketkeys"
 	"github.com/redoubtdb/redoubt/s3segments"
 	"github.com/redoubtdb/redoubt/wal"
 )
@@ -78,10 +79,10 @@ func (r *Ring) LoginSecrets(since time.Time) (secrets [][]byte) {
 	return secrets
 }
 
-func (r *Ring) folder() string { return fmt.Sprintf("shards/%04d/keys/", r.Shard) }
+func (r *Ring) folder() string { return bucketkeys.DataKeys(r.Shard) }
 
 func (r *Ring) object(generation uint32) string {
-	return fmt.Sprintf("%s%010d.json", r.folder(), generation)
+	return bucketkeys.DataKey(r.Shard, generation)
 }
 
 var objectName = regexp.MustCompile(`/keys/\d{10}\.json$`)

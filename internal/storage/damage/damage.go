@@ -15,11 +15,12 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/redoubtdb/redoubt/internal/storage/bucketkeys"
 	"github.com/redoubtdb/redoubt/s3segments"
 )
 
 // Prefix is the folder of the records.
-const Prefix = "snapshots/_damage/"
+const Prefix = bucketkeys.Damage
 
 // Kind is what a Finding is about.
 type Kind string

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/redoubtdb/redoubt/internal/storage/bucketkeys"
 	"github.com/redoubtdb/redoubt/s3segments"
 	"github.com/redoubtdb/redoubt/wal"
 )
@@ -54,7 +55,7 @@ func (r Report) Position() wal.Position {
 }
 
 // Prefix begins the keys of a shard's Folder.
-func Prefix(shard int) string { return fmt.Sprintf("shards/%04d/rescue/", shard) }
+func Prefix(shard int) string { return bucketkeys.Rescue(shard) }
 
 // Obsolete reports whether an object of a Folder concerns only entries up to sealed.
 func Obsolete(key string, sealed uint64) bool {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/crypto/keyring"
+	"github.com/redoubtdb/redoubt/internal/storage/bucketkeys"
 	"github.com/redoubtdb/redoubt/internal/storage/damage"
 	"github.com/redoubtdb/redoubt/s3segments"
 	"github.com/redoubtdb/redoubt/snapshot"
@@ -43,7 +44,7 @@ func (s *survey) checkLog(ctx context.Context) error {
 		if h.cleaned, err = snapshot.CleanedUpTo(ctx, s.repo, s.Shard); err != nil {
 			return err
 		}
-		mark, err := damage.List(ctx, s.Store, fmt.Sprintf("shards/%04d/mirrored.json", s.Shard))
+		mark, err := damage.List(ctx, s.Store, bucketkeys.Mirrored(s.Shard))
 		if err != nil {
 			return err
 		}
@@ -86,7 +87,7 @@ func (s *survey) checkHead(ctx context.Context) error {
 
 // checkDataKey reads the newest data key, which contains all earlier ones.
 func (s *survey) checkDataKey(ctx context.Context) error {
-	folder := fmt.Sprintf("shards/%04d/keys/", s.Shard)
+	folder := bucketkeys.DataKeys(s.Shard)
 	keys, err := damage.List(ctx, s.Store, folder)
 	if err != nil {
 		return err
@@ -96,7 +97,7 @@ func (s *survey) checkDataKey(ctx context.Context) error {
 		newest = published
 	}
 	for key := range keys {
-		if len(key) == len(dataKey(s.Shard, 0)) {
+		if len(key) == len(bucketkeys.DataKey(s.Shard, 0)) {
 			newest = max(newest, key)
 		}
 	}
@@ -119,17 +120,13 @@ func (s *survey) checkDataKey(ctx context.Context) error {
 	return nil
 }
 
-func dataKey(shard int, generation uint32) string {
-	return fmt.Sprintf("shards/%04d/keys/%010d.json", shard, generation)
-}
-
 // publishedKey names the object of the data key that etcd has, or is "".
 func (s *survey) publishedKey() string {
 	r, err := keyring.ParseRecord(s.want.DataKey)
 	if err != nil {
 		return ""
 	}
-	return dataKey(s.Shard, r.Generation)
+	return bucketkeys.DataKey(s.Shard, r.Generation)
 }
 
 // positionAt returns the local log's position after an entry, or the zero position if nothing intact records it.

@@ -14,6 +14,7 @@ import (
 	"slices"
 
 	"github.com/redoubtdb/redoubt/internal/base/diskspace"
+	"github.com/redoubtdb/redoubt/internal/storage/bucketkeys"
 	"github.com/redoubtdb/redoubt/internal/storage/damage"
 	"github.com/redoubtdb/redoubt/s3segments"
 	"github.com/redoubtdb/redoubt/snapshot"
@@ -172,7 +173,7 @@ func (s *survey) bridge(ctx context.Context, f damage.Finding) error {
 	bases, err := snapshot.Bases(ctx, job.From, s.Shard, math.MaxUint64)
 	for _, m := range bases {
 		at := wal.Position(partOf(m, s.Shard).Position)
-		if at.Seq < f.Last || !m.Moment.IsZero() || s.files.Version(manifestKey(m.Name)) != "" {
+		if at.Seq < f.Last || !m.Moment.IsZero() || s.files.Version(bucketkeys.Manifest(m.Name)) != "" {
 			continue
 		}
 		if own, err := s.positionAt(ctx, at.Seq); err != nil {

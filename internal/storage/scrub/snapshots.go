@@ -8,6 +8,7 @@ import (
 	"io"
 	"slices"
 
+	"github.com/redoubtdb/redoubt/internal/storage/bucketkeys"
 	"github.com/redoubtdb/redoubt/internal/storage/damage"
 	"github.com/redoubtdb/redoubt/s3segments"
 	"github.com/redoubtdb/redoubt/snapshot"
@@ -15,10 +16,6 @@ import (
 
 // partSize is how much of a file one request reads.
 const partSize = 8 << 20
-
-func manifestKey(name string) string { return "snapshots/" + name + "/manifest.json" }
-
-func fileKey(name string, shard int) string { return fmt.Sprintf("snapshots/%s/%04d.rdb", name, shard) }
 
 // partOf returns a shard's part of any snapshot, including one of all shards, or nil.
 func partOf(m *snapshot.Manifest, shard int) *snapshot.Shard {
@@ -33,7 +30,7 @@ func partOf(m *snapshot.Manifest, shard int) *snapshot.Shard {
 func (s *survey) checkSnapshots(ctx context.Context) error {
 	for _, sum := range s.snapshots {
 		part := partOf(sum.Manifest, s.Shard)
-		if s.files.Version(manifestKey(sum.Name)) == "" || part == nil && s.files.Version(fileKey(sum.Name, s.Shard)) == "" {
+		if s.files.Version(bucketkeys.Manifest(sum.Name)) == "" || part == nil && s.files.Version(bucketkeys.SnapshotFile(sum.Name, s.Shard)) == "" {
 			continue // removed meanwhile, or of other shards
 		}
 		intact, err := s.checkSnapshot(ctx, sum, part)
@@ -72,10 +69,10 @@ func (s *survey) checkSnapshot(ctx context.Context, sum snapshot.Summary, part *
 		}
 		return f.Problem == "" && err == nil
 	}
-	if o := (object{manifestKey(sum.Name), s.files.Version(manifestKey(sum.Name))}); sum.Err != nil && s.read[o].problem == noProblem {
+	if o := (object{bucketkeys.Manifest(sum.Name), s.files.Version(bucketkeys.Manifest(sum.Name))}); sum.Err != nil && s.read[o].problem == noProblem {
 		delete(s.read, o) // it has failed since
 	}
-	intact = check(damage.Manifest, manifestKey(sum.Name), sum.Err != nil, func() error {
+	intact = check(damage.Manifest, bucketkeys.Manifest(sum.Name), sum.Err != nil, func() error {
 		if sum.Err != nil {
 			return sum.Err
 		}
@@ -118,7 +115,7 @@ func checksumOf(b []byte) string { return fmt.Sprintf("sha256:%x", sha256.Sum256
 // readManifest returns a verified manifest as it is stored. Earlier versions recorded no checksum of it, so theirs are
 // compared with the metadata of their files.
 func readManifest(ctx context.Context, store *s3segments.Store, m *snapshot.Manifest) ([]byte, map[string]string, error) {
-	info, err := store.Head(ctx, manifestKey(m.Name))
+	info, err := store.Head(ctx, bucketkeys.Manifest(m.Name))
 	if err != nil {
 		return nil, nil, err
 	}

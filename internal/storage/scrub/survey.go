@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/redoubtdb/redoubt/internal/storage/bucketkeys"
 	"github.com/redoubtdb/redoubt/internal/storage/damage"
 	"github.com/redoubtdb/redoubt/s3segments"
 	"github.com/redoubtdb/redoubt/snapshot"
@@ -61,7 +62,7 @@ func (s *survey) list(ctx context.Context) (err error) {
 	if s.snapshots, err = s.repo.List(ctx); err != nil {
 		return err
 	}
-	if s.files, err = damage.List(ctx, s.Store, "snapshots/"); err != nil {
+	if s.files, err = damage.List(ctx, s.Store, bucketkeys.Snapshots); err != nil {
 		return err
 	}
 	s.total = 0
@@ -69,7 +70,7 @@ func (s *survey) list(ctx context.Context) (err error) {
 		s.total += i.Size
 	}
 	for _, sum := range s.snapshots {
-		s.total += s.files[fileKey(sum.Name, s.Shard)].Size
+		s.total += s.files[bucketkeys.SnapshotFile(sum.Name, s.Shard)].Size
 	}
 	s.recorded, err = s.files.Findings(ctx, s.Store, s.Shard)
 	return err

@@ -16,6 +16,7 @@ import (
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/flags"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/usage"
 	"github.com/redoubtdb/redoubt/internal/config"
+	"github.com/redoubtdb/redoubt/internal/storage/bucketkeys"
 	"github.com/redoubtdb/redoubt/internal/telemetry/audit"
 	"github.com/redoubtdb/redoubt/internal/telemetry/audit/bucket"
 	"github.com/redoubtdb/redoubt/s3segments"
@@ -116,7 +117,7 @@ func (o *Options) bucket(ctx context.Context, conn connect.Options, source strin
 	// As that bucket encrypts: the record must outlive the key of a cluster.
 	conn.Store, conn.Encryption, conn.KMSKey = o.Store, "", ""
 	if conn.Cluster == "" {
-		conn.Cluster = "_control"
+		conn.Cluster = bucketkeys.ControlFolder
 	}
 	s, err := conn.OpenStore(ctx, nil, nil)
 	if err != nil {

@@ -15,6 +15,7 @@ import (
 
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/target"
 	"github.com/redoubtdb/redoubt/internal/app/region"
+	"github.com/redoubtdb/redoubt/internal/storage/bucketkeys"
 	"github.com/redoubtdb/redoubt/internal/storage/region/mirror"
 	"github.com/redoubtdb/redoubt/internal/storage/region/pairing/pairstore"
 	"github.com/redoubtdb/redoubt/s3segments"
@@ -64,7 +65,7 @@ func openControl(ctx context.Context, s *target.Session) (*s3segments.Store, err
 		return nil, err
 	}
 	var answer interface{ HTTPStatusCode() int }
-	err = store.List(ctx, "state/", func(s3segments.ObjectInfo) error { return nil })
+	err = store.List(ctx, bucketkeys.ControlState, func(s3segments.ObjectInfo) error { return nil })
 	if errors.As(err, &answer) && answer.HTTPStatusCode() == http.StatusForbidden {
 		s.Log.Warn("the control plane's state is not mirrored, because these credentials cannot read it", "folder", store.URL(""))
 		store.Close()

@@ -10,6 +10,7 @@ import (
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/output"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/target"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/usage"
+	"github.com/redoubtdb/redoubt/internal/storage/bucketkeys"
 	"github.com/redoubtdb/redoubt/internal/storage/region/mirror"
 	"github.com/redoubtdb/redoubt/snapshot"
 )
@@ -53,7 +54,7 @@ To restore the copy, use "redoubt snapshot import --from-cluster" with that buck
 		if *asJSON {
 			return output.JSON(cmd.OutOrStdout(), m)
 		}
-		_, err = fmt.Fprintf(cmd.OutOrStdout(), "Copied snapshot %s to %s\n", m.Name, job.To.URL("snapshots/"+m.Name+"/"))
+		_, err = fmt.Fprintf(cmd.OutOrStdout(), "Copied snapshot %s to %s\n", m.Name, job.To.URL(bucketkeys.Snapshot(m.Name)))
 		return err
 	})
 	return cmd

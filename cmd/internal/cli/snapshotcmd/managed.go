@@ -17,6 +17,7 @@ import (
 	"github.com/redoubtdb/redoubt/control/backup"
 	"github.com/redoubtdb/redoubt/control/reconcile"
 	"github.com/redoubtdb/redoubt/control/store"
+	"github.com/redoubtdb/redoubt/internal/storage/bucketkeys"
 	"github.com/redoubtdb/redoubt/snapshot"
 )
 
@@ -115,7 +116,7 @@ func spareClaimed(ctx context.Context, s *target.Session, p *snapshot.Plan) (spa
 func spareListedFiles(ctx context.Context, s *target.Session, p *snapshot.Plan) error {
 	rest := p.Delete[:0:0]
 	for _, o := range p.Delete {
-		if name, ok := strings.CutPrefix(path.Dir(o.Key), "snapshots/"); ok {
+		if name, ok := strings.CutPrefix(path.Dir(o.Key), bucketkeys.Snapshots); ok {
 			resource, err := readResource(ctx, s, name)
 			if err != nil {
 				return err

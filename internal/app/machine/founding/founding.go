@@ -20,15 +20,16 @@ import (
 	"github.com/redoubtdb/redoubt/internal/app/machine/home"
 	"github.com/redoubtdb/redoubt/internal/app/machine/roster"
 	"github.com/redoubtdb/redoubt/internal/crypto/masterkey"
+	"github.com/redoubtdb/redoubt/internal/storage/bucketkeys"
 	"github.com/redoubtdb/redoubt/s3segments"
 )
 
 const (
 	format      = 1
-	generations = "_server/generations/"
-	heartbeats  = "_server/heartbeats/"
-	addresses   = "_server/addresses/"
-	machinesKey = "_server/machines.json"
+	generations = bucketkeys.ServerFolder + "/" + bucketkeys.ServerGenerations
+	heartbeats  = bucketkeys.ServerFolder + "/heartbeats/"
+	addresses   = bucketkeys.ServerFolder + "/addresses/"
+	machinesKey = bucketkeys.ServerFolder + "/machines.json"
 )
 
 // Record says which machine has founded an etcd.
@@ -47,7 +48,7 @@ type Record struct {
 func (r *Record) context() map[string]string {
 	c := r.bareContext()
 	if strings.HasPrefix(r.Key, "awskms:") {
-		c["redoubt:cluster"] = "_server" // policies may require it in every request
+		c["redoubt:cluster"] = bucketkeys.ServerFolder // policies may require it in every request
 	}
 	return c
 }

@@ -13,10 +13,11 @@ import (
 	"github.com/redoubtdb/redoubt/internal/app/machine/home"
 	"github.com/redoubtdb/redoubt/internal/app/machine/roster"
 	"github.com/redoubtdb/redoubt/internal/crypto/masterkey"
+	"github.com/redoubtdb/redoubt/internal/storage/bucketkeys"
 	"github.com/redoubtdb/redoubt/s3segments"
 )
 
-const revisions = "_server/revisions/"
+const revisions = bucketkeys.ServerFolder + "/" + bucketkeys.ServerRevisions
 
 // Revision records the installation's CAs and home.Amendments for a rebuild, and gives them their number. It has
 // neither an access key nor a master key: those pass only between machines.

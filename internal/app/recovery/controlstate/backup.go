@@ -15,12 +15,13 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/redoubtdb/redoubt/internal/crypto/masterkey"
+	"github.com/redoubtdb/redoubt/internal/storage/bucketkeys"
 	"github.com/redoubtdb/redoubt/s3segments"
 )
 
 const (
-	folder            = "_control" // not a valid name for a managed cluster
-	generationsPrefix = "state/"
+	folder            = bucketkeys.ControlFolder
+	generationsPrefix = bucketkeys.ControlState
 	// keptGenerations is how many generations pruning leaves.
 	keptGenerations = 20
 	// refreshEvery is how often an unchanged state is saved, so that a copy's age bounds what it may lack.

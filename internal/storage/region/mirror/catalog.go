@@ -9,6 +9,7 @@ import (
 
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/crypto/keyring"
+	"github.com/redoubtdb/redoubt/internal/storage/bucketkeys"
 	"github.com/redoubtdb/redoubt/internal/storage/clusterlog"
 	"github.com/redoubtdb/redoubt/s3segments"
 	"github.com/redoubtdb/redoubt/wal"
@@ -16,7 +17,7 @@ import (
 
 const (
 	catalogFormat = 1
-	catalogPrefix = "mirror/catalog/"
+	catalogPrefix = bucketkeys.MirrorCatalogs
 )
 
 // Catalog is what a mirror has of a cluster besides its data. Its JSON form is stored.

@@ -4,14 +4,16 @@ import (
 	"context"
 	"sync"
 	"sync/atomic"
+
+	"github.com/redoubtdb/redoubt/internal/storage/bucketkeys"
 )
 
 const (
 	// ControlFolder is where a control plane saves its state, alongside the clusters (package controlstate).
-	ControlFolder = "_control"
+	ControlFolder = bucketkeys.ControlFolder
 	// MirroredControl is the copy of that folder within a mirrored cluster's.
-	MirroredControl = "mirror/control"
-	statePrefix     = "state/"
+	MirroredControl = bucketkeys.MirrorControl
+	statePrefix     = bucketkeys.ControlState
 )
 
 // controlCopier copies the newest generation of the control plane's state. Each is complete and encrypted, and only the

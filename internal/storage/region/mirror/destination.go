@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/redoubtdb/redoubt/internal/storage/bucketkeys"
 	"github.com/redoubtdb/redoubt/internal/storage/ownership"
 	"github.com/redoubtdb/redoubt/internal/storage/region/pairing/pairstore"
 	"github.com/redoubtdb/redoubt/s3segments"
@@ -68,7 +69,7 @@ func HoldsOther(ctx context.Context, destination, source *s3segments.Store) (boo
 
 // identify returns the ID of the first owner of a bucket's shard 0, or "" if no etcd has ever owned it.
 func identify(ctx context.Context, store *s3segments.Store) (string, error) {
-	keys, err := listKeys(ctx, store, "shards/0000/owners/")
+	keys, err := listKeys(ctx, store, bucketkeys.Owners(0))
 	if err != nil || len(keys) == 0 {
 		return "", err
 	}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
+	"github.com/redoubtdb/redoubt/internal/storage/bucketkeys"
 	"github.com/redoubtdb/redoubt/s3segments"
 	"github.com/redoubtdb/redoubt/snapshot"
 	"github.com/redoubtdb/redoubt/wal"
@@ -61,7 +62,7 @@ func extend(ctx context.Context, log *s3segments.Shard, end etcdfence.Sealed) (e
 // Sweep moves the segments that arrived late to aside/late-<epochBase>/. The shard's own log continues after point with
 // epochs above epochBase, so it is safe at any later time.
 func Sweep(ctx context.Context, own *s3segments.Store, shard int, point uint64, epochBase int64) error {
-	log, aside := s3segments.NewShard(own, shard), own.Folder(fmt.Sprintf("aside/late-%d", epochBase))
+	log, aside := s3segments.NewShard(own, shard), own.Folder(fmt.Sprintf("%slate-%d", bucketkeys.Aside, epochBase))
 	infos, err := log.ListRange(ctx, point+1, math.MaxUint64)
 	if err != nil {
 		return err

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
+	"github.com/redoubtdb/redoubt/internal/storage/bucketkeys"
 	"github.com/redoubtdb/redoubt/internal/storage/region/pairing"
 	"github.com/redoubtdb/redoubt/internal/storage/region/pairing/pairstore"
 	"github.com/redoubtdb/redoubt/internal/test/keytest"
@@ -33,7 +34,9 @@ func TestNothingButSegmentsArrivesAfterAFence(t *testing.T) {
 			var sent atomic.Int64
 			var point etcdfence.Sealed
 			var before []string
-			committed := func() []string { return slices.Concat(b.list(catalogPrefix), b.list(keysPrefix(0)), b.list(segments)) }
+			committed := func() []string {
+				return slices.Concat(b.list(catalogPrefix), b.list(bucketkeys.DataKeys(0)), b.list(segments))
+			}
 			b.far.intercept(func(r *http.Request) (err error) {
 				if r.Method == http.MethodPut && sent.Add(1) == upload {
 					if err = Fence(ctx, b.Store, 0); err == nil {

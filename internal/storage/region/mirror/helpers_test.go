@@ -17,6 +17,7 @@ import (
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/crypto/keyring"
 	"github.com/redoubtdb/redoubt/internal/crypto/masterkey"
+	"github.com/redoubtdb/redoubt/internal/storage/bucketkeys"
 	"github.com/redoubtdb/redoubt/internal/storage/clusterlog"
 	"github.com/redoubtdb/redoubt/internal/storage/level"
 	"github.com/redoubtdb/redoubt/internal/storage/ownership"
@@ -120,7 +121,16 @@ func twoSites(t *testing.T, test func(t *testing.T, a, b *site)) {
 	bubble.Test(t, func(t *testing.T) {
 		a := newSite(t)
 		a.segment(0)
-		test(t, a, newSite(t))
+		b := newSite(t)
+		test(t, a, b)
+		for _, s := range []*site{a, b} {
+			s.local.before.Store(nil)
+			for _, key := range s.list("") {
+				if !bucketkeys.OfCluster(key) && !strings.HasPrefix(key, "_") { // tests keep the installation's folders here
+					t.Errorf("the deletion of a cluster would leave %s behind", key)
+				}
+			}
+		}
 	})
 }
 

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/redoubtdb/redoubt/internal/crypto/keyring"
+	"github.com/redoubtdb/redoubt/internal/storage/bucketkeys"
 	"github.com/redoubtdb/redoubt/internal/storage/clusterlog"
 	"github.com/redoubtdb/redoubt/s3segments"
 )
@@ -38,11 +39,9 @@ func checkMasterKeys(ctx context.Context, c *clusterlog.Cluster) error {
 	return nil
 }
 
-func keysPrefix(shard int) string { return fmt.Sprintf("shards/%04d/keys/", shard) }
-
 // newestKey returns a record of generation 0 if the shard has no data key.
 func newestKey(ctx context.Context, store *s3segments.Store, shard int) (none keyring.Record, _ error) {
-	keys, err := listKeys(ctx, store, keysPrefix(shard))
+	keys, err := listKeys(ctx, store, bucketkeys.DataKeys(shard))
 	if err != nil || len(keys) == 0 {
 		return none, err
 	}
@@ -55,11 +54,11 @@ func newestKey(ctx context.Context, store *s3segments.Store, shard int) (none ke
 
 // copyKeys passes a shard's data keys that are newer than the destination's to store. Error: ErrOtherHistory.
 func copyKeys(ctx context.Context, from, to *s3segments.Store, shard int, store func(context.Context, *object) error) error {
-	keys, err := listKeys(ctx, from, keysPrefix(shard))
+	keys, err := listKeys(ctx, from, bucketkeys.DataKeys(shard))
 	if err != nil || len(keys) == 0 {
 		return err
 	}
-	have, err := listKeys(ctx, to, keysPrefix(shard))
+	have, err := listKeys(ctx, to, bucketkeys.DataKeys(shard))
 	if err != nil {
 		return err
 	}

@@ -17,6 +17,7 @@ import (
 	"github.com/redoubtdb/redoubt/internal/crypto/masterkey"
 	"github.com/redoubtdb/redoubt/internal/slot"
 	"github.com/redoubtdb/redoubt/internal/slot/migration"
+	"github.com/redoubtdb/redoubt/internal/storage/bucketkeys"
 	"github.com/redoubtdb/redoubt/internal/test/keytest"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 	"github.com/redoubtdb/redoubt/s3segments"
@@ -55,7 +56,7 @@ func TestCopyLoadsAndResumesAfterEveryUpload(t *testing.T) {
 			must(t, a.copier(b).Once(t.Context()))
 			b.wantCopyOf(a)
 		}
-		for _, prefix := range []string{segments, "snapshots/", keysPrefix(0)} {
+		for _, prefix := range []string{segments, "snapshots/", bucketkeys.DataKeys(0)} {
 			if got, want := b.list(prefix), a.list(prefix); !slices.Equal(got, want) {
 				t.Errorf("the mirror has %v, want %v", got, want)
 			}
@@ -136,7 +137,7 @@ func TestSingleRegionKeyIsRefused(t *testing.T) {
 	twoSites(t, func(t *testing.T, a, b *site) {
 		for id, want := range map[string]error{"1234": ErrRegionalKey, "mrk-1234": nil} {
 			r := keyring.Record{Format: 1, Generation: 1, Wrapped: masterkey.Wrapped{Key: "awskms:arn:aws:kms:eu-west-1:111122223333:key/" + id}}
-			must(t, a.Store.Put(t.Context(), keysPrefix(0)+"0000000001.json", r.Encode(), s3segments.PutOptions{}))
+			must(t, a.Store.Put(t.Context(), bucketkeys.DataKeys(0)+"0000000001.json", r.Encode(), s3segments.PutOptions{}))
 			wantError(t, a.copier(b).Check(t.Context()), want)
 		}
 	})

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/redoubtdb/redoubt/internal/storage/bucketkeys"
 	"github.com/redoubtdb/redoubt/s3segments"
 	"github.com/redoubtdb/redoubt/snapshot"
 	"github.com/redoubtdb/redoubt/wal"
@@ -19,7 +20,7 @@ type publisher = func(context.Context, *object) error
 func (l *logCopier) plan(ctx context.Context, s *shardLog, filled bool, publish publisher) error {
 	s.queue = nil
 	if s.end == nil { // a recovery finds shards by their folders, and this one may get no other object
-		mark := object{Key: fmt.Sprintf("shards/%04d/mirrored.json", s.Number), Body: []byte("{}\n")}
+		mark := object{Key: bucketkeys.Mirrored(s.Number), Body: []byte("{}\n")}
 		if err := mark.store(ctx, l.To); err != nil {
 			return err
 		}
@@ -138,7 +139,7 @@ func (l *logCopier) copyTombstone(ctx context.Context, s *shardLog, publish publ
 	if err != nil || cat.Topology.Shard(s.Number) != nil && !cat.Topology.Has(s.Number) {
 		return true, err
 	}
-	o, err := readObject(ctx, l.Source.Store, fmt.Sprintf("removed/%04d.json", s.Number))
+	o, err := readObject(ctx, l.Source.Store, bucketkeys.Tombstone(s.Number))
 	if err != nil {
 		return true, err
 	}

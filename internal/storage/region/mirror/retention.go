@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
+	"github.com/redoubtdb/redoubt/internal/storage/bucketkeys"
 	"github.com/redoubtdb/redoubt/s3segments"
 	"github.com/redoubtdb/redoubt/snapshot"
 	"github.com/redoubtdb/redoubt/wal"
@@ -93,7 +94,7 @@ func (d *destination) spareBackups(ctx context.Context, p *snapshot.Plan) error 
 
 // IsCopy reports whether a mirror has stored a snapshot. Error: s3segments.ErrNotFound.
 func IsCopy(ctx context.Context, store *s3segments.Store, name string) (bool, error) {
-	info, err := store.Head(ctx, "snapshots/"+name+"/manifest.json")
+	info, err := store.Head(ctx, bucketkeys.Manifest(name))
 	return err == nil && info.Metadata[mirroredMark] != "", err
 }
 

@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/redoubtdb/redoubt/internal/storage/bucketkeys"
 	"github.com/redoubtdb/redoubt/internal/storage/damage"
 	"github.com/redoubtdb/redoubt/internal/storage/scrub"
 	"github.com/redoubtdb/redoubt/internal/test/keytest"
@@ -74,7 +75,7 @@ func (s *site) scrubMirror() *ScrubStatus {
 
 func TestEachBucketRepairsTheOther(t *testing.T) {
 	twoSites(t, func(t *testing.T, a, b *site) {
-		keys := append(a.oneSnapshot(), onlyFile, onlyManifest, a.list(keysPrefix(0))[0])
+		keys := append(a.oneSnapshot(), onlyFile, onlyManifest, a.list(bucketkeys.DataKeys(0))[0])
 		b.master = a.master
 		run(t, a.copier(b))
 		time.Sleep(10 * time.Second)

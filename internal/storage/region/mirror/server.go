@@ -5,15 +5,18 @@ import (
 	"errors"
 	"net/http"
 
+	"github.com/redoubtdb/redoubt/internal/storage/bucketkeys"
 	"github.com/redoubtdb/redoubt/internal/storage/region/pairing/pairstore"
 	"github.com/redoubtdb/redoubt/s3segments"
 )
 
 // ServerFolder is where `redoubt server` records its installation, alongside the clusters (package founding).
-const ServerFolder = "_server"
+const ServerFolder = bucketkeys.ServerFolder
 
 // Installation returns the part of a mirrored cluster's folder that has a copy of ServerFolder.
-func Installation(folder *s3segments.Store) *s3segments.Store { return folder.Folder("mirror") }
+func Installation(folder *s3segments.Store) *s3segments.Store {
+	return folder.Folder(bucketkeys.MirrorFolder)
+}
 
 // copyServer copies the installation's newest revision and generation, which have its encrypted CAs. The generation is
 // what allows a rebuild, so it follows the revision and the control plane's state. A standby has an installation of its own.
@@ -27,7 +30,7 @@ func (c *controlCopier) copyServer(ctx context.Context) error {
 			return err
 		}
 	}
-	for _, prefix := range []string{"revisions/", "generations/"} {
+	for _, prefix := range []string{bucketkeys.ServerRevisions, bucketkeys.ServerGenerations} {
 		keys, err := listKeys(ctx, c.Server, prefix)
 		var answer interface{ HTTPStatusCode() int }
 		if errors.As(err, &answer) && answer.HTTPStatusCode() == http.StatusForbidden {

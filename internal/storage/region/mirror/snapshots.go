@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/redoubtdb/redoubt/internal/storage/bucketkeys"
 	"github.com/redoubtdb/redoubt/internal/storage/clusterlog"
 	"github.com/redoubtdb/redoubt/s3segments"
 	"github.com/redoubtdb/redoubt/snapshot"
@@ -219,7 +220,7 @@ func CopySnapshot(ctx context.Context, from *clusterlog.Cluster, name string, jo
 	if err != nil {
 		return nil, err
 	}
-	for _, prefix := range []string{catalogPrefix, "shards/0000/owners/"} {
+	for _, prefix := range []string{catalogPrefix, bucketkeys.Owners(0)} {
 		if keys, err := listKeys(ctx, job.To, prefix); err != nil {
 			return nil, err
 		} else if len(keys) > 0 {

@@ -10,12 +10,13 @@ import (
 	"sync"
 	"time"
 
+	"github.com/redoubtdb/redoubt/internal/storage/bucketkeys"
 	"github.com/redoubtdb/redoubt/s3segments"
 	"github.com/redoubtdb/redoubt/snapshot"
 )
 
 const (
-	stagePrefix = "mirror/staged/"
+	stagePrefix = bucketkeys.MirrorStages
 	// stageReuse is how long a copier resumes an interrupted stage. After stageAbandoned, a clean-up deletes it.
 	stageReuse     = 24 * time.Hour
 	stageAbandoned = 7 * stageReuse

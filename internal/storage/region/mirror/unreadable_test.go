@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/redoubtdb/redoubt/internal/storage/bucketkeys"
 	"github.com/redoubtdb/redoubt/internal/storage/damage"
 	"github.com/redoubtdb/redoubt/internal/storage/scrub"
 	"github.com/redoubtdb/redoubt/internal/test/badobjects"
@@ -18,7 +19,7 @@ func (s *site) recheck() scrub.Status {
 
 func TestUnreadableObjectIsReportedWhileItLasts(t *testing.T) {
 	twoSites(t, func(t *testing.T, a, _ *site) {
-		segment, dataKey := a.oneSnapshot()[1], a.list(keysPrefix(0))[0]
+		segment, dataKey := a.oneSnapshot()[1], a.list(bucketkeys.DataKeys(0))[0]
 		for _, key := range []string{segment, onlyFile, onlyManifest, dataKey} {
 			for _, fault := range badobjects.All {
 				a.bad.Break(key, fault)
@@ -72,7 +73,7 @@ func TestUnreadableOwnerIsCriticalAndAnOutageIsNot(t *testing.T) {
 
 func TestMirrorOverwritesUnreadableObjects(t *testing.T) {
 	twoSites(t, func(t *testing.T, a, b *site) {
-		keys := append(a.oneSnapshot()[1:], onlyFile, onlyManifest, a.list(keysPrefix(0))[0])
+		keys := append(a.oneSnapshot()[1:], onlyFile, onlyManifest, a.list(bucketkeys.DataKeys(0))[0])
 		b.master = a.master
 		run(t, a.copier(b))
 		time.Sleep(10 * time.Second)

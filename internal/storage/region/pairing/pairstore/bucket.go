@@ -16,12 +16,13 @@ import (
 	"regexp"
 	"sync"
 
+	"github.com/redoubtdb/redoubt/internal/storage/bucketkeys"
 	"github.com/redoubtdb/redoubt/internal/storage/region/pairing"
 	"github.com/redoubtdb/redoubt/s3segments"
 	"github.com/redoubtdb/redoubt/wal"
 )
 
-const prefix = "pair/"
+const prefix = bucketkeys.Pair
 
 var keyPattern = regexp.MustCompile(`^pair/\d{20}\.json$`)
 

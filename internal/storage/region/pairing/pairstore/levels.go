@@ -6,10 +6,11 @@ import (
 	"path"
 	"strconv"
 
+	"github.com/redoubtdb/redoubt/internal/storage/bucketkeys"
 	"github.com/redoubtdb/redoubt/s3segments"
 )
 
-func levelsPrefix(region string) string { return prefix + "levels/" + region + "/" }
+func levelsPrefix(region string) string { return bucketkeys.PairLevels + region + "/" }
 
 // Promise records that a region's nodes read a format level from now on.
 func (b *Bucket) Promise(ctx context.Context, region string, level int) error {

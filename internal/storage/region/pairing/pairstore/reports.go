@@ -9,12 +9,13 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/redoubtdb/redoubt/internal/storage/bucketkeys"
 	"github.com/redoubtdb/redoubt/internal/storage/region/pairing"
 	"github.com/redoubtdb/redoubt/internal/storage/region/pairing/fitness"
 	"github.com/redoubtdb/redoubt/s3segments"
 )
 
-const reportKey = prefix + "report.json"
+const reportKey = bucketkeys.PairReport
 
 // PutReport replaces the region's report.
 func (b *Bucket) PutReport(ctx context.Context, r *fitness.Report) error {
