@@ -77,7 +77,7 @@ func TestAnswersOfOthersAreOutages(t *testing.T) {
 		{"get: a proxy's 404", get, map[string]said{"GET": page(404)}, errForeign, 3},
 		{"get: 404 and no more", get, map[string]said{"GET": {status: 404}}, errForeign, 3},
 		{"get: a proxy's 403", get, map[string]said{"GET": page(403)}, errForeign, 3},
-		{"get: S3's 403", get, map[string]said{"GET": xmlError(403, "AccessDenied")}, nil, 1},
+		{"get: S3's 403", get, map[string]said{"GET": xmlError(403, "AccessDenied")}, nil, 2}, // no retry, but one listing to find a witness
 		{"get: a redirect to a page", get, map[string]said{"GET": page(302)}, errForeign, 3},
 		{"get: a page instead of the object", get, map[string]said{"GET": page(200)}, errForeign, 3},
 		{"range: a proxy's 416", part, map[string]said{"GET": page(416)}, errForeign, 3},

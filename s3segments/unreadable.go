@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
 	"slices"
 	"strings"
 	"sync"
@@ -93,17 +94,22 @@ func (s *Store) read(ctx context.Context, r objectRead, f attemptFunc) error {
 	return err
 }
 
-// isArchived reports that the store itself says that the object is in an archive class, which needs no witness.
-func isArchived(err error) bool {
+func hasCode(err error, code string) bool {
 	api, ok := errors.AsType[smithy.APIError](err)
-	return ok && api.ErrorCode() == "InvalidObjectState"
+	return ok && api.ErrorCode() == code
 }
 
-// mayBeOfObject is false for a request that was never sent, and for a slow transfer, on which a small witness says nothing.
+// isArchived reports that the store itself says that the object is in an archive class, which needs no witness.
+func isArchived(err error) bool { return hasCode(err, "InvalidObjectState") }
+
+// mayBeOfObject is false for a request that has not reached the bucket, and for a slow transfer, on which a small
+// witness says nothing.
 func mayBeOfObject(err error) bool {
 	_, unsigned := errors.AsType[*CredentialsError](err)
+	op, ofNetwork := errors.AsType[*net.OpError](err)
+	unreached := unsigned || ofNetwork && op.Op == "dial" || errors.Is(err, errForeign) || hasCode(err, "NoSuchBucket")
 	slow := errors.Is(err, errNoAnswer) && errors.Is(err, errBody)
-	return !unsigned && !slow
+	return !unreached && !slow
 }
 
 func unreadableReason(err error) string {

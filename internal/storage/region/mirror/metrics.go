@@ -21,7 +21,7 @@ var (
 	failingDesc = prometheus.NewDesc("redoubt_mirror_failing",
 		"1 while the mirror reports an error, or has stopped reporting.", []string{"cluster", "destination"}, nil)
 	damagedDesc = prometheus.NewDesc("redoubt_mirror_scrub_damaged",
-		"Damaged or missing objects and runs of entries in the mirror that are not repaired.", []string{"cluster", "destination"}, nil)
+		"Damaged, missing or unreadable objects and runs of entries in the mirror that are not repaired.", []string{"cluster", "destination"}, nil)
 	unfitDesc = prometheus.NewDesc("redoubt_standby_unfit",
 		"1 while the cluster's standby cannot take over (severity unfit), or could not be checked (unknown).", []string{"cluster", "severity"}, nil)
 	overdueDesc = prometheus.NewDesc("redoubt_mirror_scrub_overdue",

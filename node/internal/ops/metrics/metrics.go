@@ -82,7 +82,7 @@ func New(r prometheus.Registerer, cfg Config, env Env) *Metrics {
 	counter("snapshots_total", "Automatic snapshots that this node has completed.", env.Snapshots.Completed)
 	counter("snapshot_failures_total", "Automatic snapshots that failed on this node.", env.Snapshots.Failed)
 	gauge("scrub_verified_timestamp_seconds", "When the shard's objects were last scrubbed; 0 if never, and on a replica.", func() float64 { return float64(max(0, env.Scrub().Verified.Unix())) })
-	gauge("scrub_damaged", "Damaged or missing objects and runs of entries that are not repaired; 0 on a replica.", func() float64 { return float64(env.Scrub().Damaged) })
+	gauge("scrub_damaged", "Damaged, missing or unreadable objects and runs of entries that are not repaired; 0 on a replica.", func() float64 { return float64(env.Scrub().Damaged) })
 	read.flag("scrub_overdue", "1 if no scrub has finished for two intervals and an hour; 0 on a replica.", func() bool { return env.Scrub().Overdue })
 	read.flag("etcd_members_differ", "1 if etcd's members had different data when this primary last compared them.", env.EtcdDiffers)
 	gauge("arena_mapped_bytes", "Memory for short strings and small collections, outside of Go's heap.", func() float64 { return float64(arena.Mapped()) })
