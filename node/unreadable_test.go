@@ -2,6 +2,7 @@ package node
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 	"time"
 
@@ -56,7 +57,7 @@ func TestUnreadableStorageIsReplacedFromMemory(t *testing.T) {
 				time.Sleep(20 * time.Second)
 				bad.Heal()
 				waitRole(t, n, RolePrimary)
-				if got := s.ask(n, "INCR counter"); len(got) < 3 || got[:3] != ":42" {
+				if got := s.ask(n, "INCR counter"); !strings.HasPrefix(got, ":42") {
 					t.Errorf("after the restart: %q", got)
 				}
 			})

@@ -119,6 +119,8 @@ func unreadableReason(err error) string {
 		return "it is in an archive storage class (InvalidObjectState)"
 	case answered && r != nil:
 		return fmt.Sprintf("the store answers %d %s", r.StatusCode, api.ErrorCode())
+	case r != nil && r.StatusCode/100 != 2: // the error's own body may be cut short
+		return fmt.Sprintf("the store answers %d", r.StatusCode)
 	case errors.Is(err, errBody):
 		return "the store cuts the download short"
 	}

@@ -116,7 +116,11 @@ func (p *Pass) settle(ctx context.Context) (*survey, error) {
 			}
 			return !slices.ContainsFunc(s.recorded, same) && (last == nil || !slices.ContainsFunc(last.found, same))
 		}
-		if !slices.ContainsFunc(s.found, unconfirmed) {
+		overtaken, err := s.overtaken(ctx)
+		if err != nil {
+			return nil, err
+		}
+		if !overtaken && !slices.ContainsFunc(s.found, unconfirmed) {
 			if err := s.record(ctx); !errors.Is(err, s3segments.ErrExists) {
 				return s, err
 			}

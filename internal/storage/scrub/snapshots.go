@@ -6,6 +6,7 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"io"
+	"path"
 	"slices"
 
 	"github.com/redoubtdb/redoubt/internal/storage/bucketkeys"
@@ -91,6 +92,21 @@ func (s *survey) checkSnapshot(ctx context.Context, sum snapshot.Summary, part *
 		return s.readFile(ctx, s.Store, part.RDB, io.Discard)
 	})
 	return intact, err
+}
+
+// overtaken reports whether the snapshot that a survey asks for may have been published since its listing.
+func (s *survey) overtaken(ctx context.Context) (bool, error) {
+	if !s.needsSnapshot {
+		return false, nil
+	}
+	now, err := damage.List(ctx, s.Store, bucketkeys.Snapshots)
+	for key := range now {
+		name := path.Base(path.Dir(key))
+		if key == bucketkeys.Manifest(name) && s.files.Version(key) == "" && now.Version(bucketkeys.SnapshotFile(name, s.Shard)) != "" {
+			return true, nil
+		}
+	}
+	return false, err
 }
 
 // unreadableAt returns the offset at which a file was last unreadable, or 0.

@@ -14,8 +14,8 @@ type Fault string
 
 // Only Denied also affects an object's metadata.
 const (
-	Unavailable Fault = "503"      // MinIO, for a flipped bit in the first block
-	CutBody     Fault = "cut body" // MinIO, for one in a later block
+	Unavailable Fault = "503"      // MinIO, for a flipped bit
+	CutBody     Fault = "cut body" // MinIO, for one that it finds after the response has begun
 	Archived    Fault = "archived" // AWS, for Glacier
 	Denied      Fault = "denied"
 )

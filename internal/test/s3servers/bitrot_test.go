@@ -82,7 +82,7 @@ func TestFlippedBitOnMinIO(t *testing.T) {
 	segment := segments[len(segments)-1]
 	flipBit(t, segment, nearStart)
 	wantOutput(t, run(t, c.Command("doctor"), 3), "cannot be read completely", "Do not restart nodes")
-	wantOutput(t, run(t, verify, 3), "the current data cannot be restored", "tuesday/0000.rdb: the store answers 503",
+	wantOutput(t, run(t, verify, 3), "the current data cannot be restored", "tuesday/0000.rdb",
 		"wednesday/0000.rdb: the store cuts the download short", "thursday/manifest.json", filepath.Base(segment))
 	testenv.Eventually(t, timeout, "the node saves its memory", func(context.Context) error {
 		if saved, _ := filepath.Glob(filepath.Join(objects, "snapshots/automatic-*/manifest.json/xl.meta")); len(saved) == 0 {
