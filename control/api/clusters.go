@@ -34,7 +34,7 @@ func (a *API) clusters() *endpoint[spec.Cluster, spec.Cluster, spec.Cluster] {
 			return *c, err
 		}
 		if was == nil && !c.Standby { // whose mirror is in the bucket already
-			if err := a.checkClusterName(r, c.Name); err != nil {
+			if err := a.checkClusterName(r, c); err != nil {
 				return *c, err
 			}
 			if err := a.settleSource(r, c); err != nil {

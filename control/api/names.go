@@ -18,15 +18,38 @@ type Names interface {
 	SnapshotConflict(ctx context.Context, cluster, name string) (string, error)
 }
 
-// checkClusterName refuses a new cluster over data that has not been recovered, before a resource exists.
-func (a *API) checkClusterName(r *request, name string) error {
-	if spec.CheckName(name) != nil {
+// checkClusterName refuses a new primary over data that has not been recovered, or next to the primary in another
+// region, before a resource exists.
+func (a *API) checkClusterName(r *request, c *spec.Cluster) error {
+	if spec.CheckName(c.Name) != nil {
 		return nil // the store reports it, and also a resource that exists
 	}
-	if _, err := a.store.Clusters.Get(r.Context(), name); !errors.Is(err, store.ErrNotFound) {
+	if _, err := a.store.Clusters.Get(r.Context(), c.Name); !errors.Is(err, store.ErrNotFound) {
 		return err
 	}
-	return a.refuseConflict(r, "name", func(ctx context.Context, n Names) (string, error) { return n.ClusterConflict(ctx, name) })
+	problems, err := a.checkRival(r, c)
+	if err != nil {
+		return err
+	}
+	taken := a.findConflict(r, "name", func(ctx context.Context, n Names) (string, error) { return n.ClusterConflict(ctx, c.Name) })
+	return append(problems, taken...).Err()
+}
+
+// checkRival looks for the name of a new primary in its mirror store.
+func (a *API) checkRival(r *request, c *spec.Cluster) (spec.Problems, error) {
+	if !c.Mirrored() {
+		return nil, nil
+	}
+	ctx, cancel := context.WithTimeout(r.Context(), requestTimeout/3)
+	defer cancel()
+	rival, err := a.regions.FindRival(ctx, c)
+	if rival.Refusal != "" {
+		return spec.Problems{{Path: "standby", Message: rival.Refusal}}, nil
+	}
+	if rival.Warning != "" {
+		r.warn(rival.Warning)
+	}
+	return nil, err
 }
 
 // checkSnapshotName refuses the name of a snapshot that has no resource, or a failed one. For a final snapshot, that
@@ -41,11 +64,11 @@ func (a *API) checkSnapshotName(r *request, field, cluster, name string) error {
 			return err
 		}
 	}
-	return a.refuseConflict(r, field, func(ctx context.Context, n Names) (string, error) { return n.SnapshotConflict(ctx, cluster, name) })
+	return a.findConflict(r, field, func(ctx context.Context, n Names) (string, error) { return n.SnapshotConflict(ctx, cluster, name) }).Err()
 }
 
-// refuseConflict accepts a request while object storage is unavailable, because the reconciler checks again.
-func (a *API) refuseConflict(r *request, field string, find func(context.Context, Names) (string, error)) error {
+// findConflict accepts a request while object storage is unavailable, because the reconciler checks again.
+func (a *API) findConflict(r *request, field string, find func(context.Context, Names) (string, error)) spec.Problems {
 	names, ok := a.data.(Names)
 	if !ok {
 		return nil

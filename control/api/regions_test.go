@@ -10,7 +10,7 @@ import (
 	"github.com/redoubtdb/redoubt/s3segments"
 )
 
-// Every request here is answered before a store is opened.
+// The store has no URL, so no request here reaches a bucket.
 func TestMirrorRequests(t *testing.T) {
 	a := apitest.StartWith(t, api.Access{MirrorStores: map[string]s3segments.Config{"west": {}}})
 	admin, reader := caller{t, a, a.Tokens[wire.Admin]}, caller{t, a, a.Tokens[wire.Read]}

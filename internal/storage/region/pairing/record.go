@@ -137,6 +137,9 @@ const (
 	noPeer            = "none"
 )
 
+// Dissolved reports whether the region has left its pair, even if it is being promoted since.
+func (r *Record) Dissolved() bool { return r.In(Detached, Left) || r != nil && r.Peer == noPeer }
+
 // CheckWritable returns ErrRefused in a standby and during a switchover, where no job may change the cluster.
 func (r *Record) CheckWritable() error {
 	switch {

@@ -1,0 +1,73 @@
+package regions
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/redoubtdb/redoubt/control/spec"
+	"github.com/redoubtdb/redoubt/etcdfence"
+	"github.com/redoubtdb/redoubt/internal/storage/region/pairing"
+	"github.com/redoubtdb/redoubt/internal/storage/region/pairing/pairstore"
+)
+
+// Rival describes a cluster in the other region that has the name of a new primary. At most one field is set.
+type Rival struct {
+	Refusal, Warning string
+}
+
+// FindRival looks into the mirror store of a cluster that is about to be created as a primary.
+func (s *Service) FindRival(ctx context.Context, c *spec.Cluster) (Rival, error) {
+	recovered, err := s.hasLog(ctx, c.Name)
+	if err != nil {
+		return Rival{}, err
+	}
+	peer, err := s.peerRecord(ctx, c)
+	if err != nil { // an outage of the other region must not stop this one
+		s.Logger.Warn("cannot check the mirror store for another primary", "cluster", c.Name, "err", err)
+		return Rival{Warning: fmt.Sprintf("mirror store %s cannot be read, so it is unknown whether cluster %s already has a primary there. "+
+			"If it has, delete this cluster and create it with standby = true", c.MirrorStore, c.Name)}, nil
+	}
+	return decideRival(c, peer, recovered), nil
+}
+
+// hasLog reports whether etcd has a log that a new resource would continue, as it does after a recovery.
+func (s *Service) hasLog(ctx context.Context, cluster string) (bool, error) {
+	if t, err := etcdfence.OpenCluster(s.Etcd, cluster, etcdfence.Options{}).Topology(ctx); t != nil || err != nil {
+		return t != nil, err
+	}
+	st, err := etcdfence.Open(s.Etcd, cluster, 0, etcdfence.Options{}).State(ctx)
+	return st.Initialized, err
+}
+
+func (s *Service) peerRecord(ctx context.Context, c *spec.Cluster) (*pairing.Record, error) {
+	other, err := s.open(ctx, s.Others[c.MirrorStore], c.Name)
+	if err != nil {
+		return nil, err
+	}
+	defer other.Close()
+	return pairstore.Latest(ctx, other)
+}
+
+// decideRival refuses a new history next to a pair's primary. The new cluster would be no part of that pair, so nothing
+// would ever depose either. A recovered cluster is never refused: it needs its resource in order to rejoin.
+func decideRival(c *spec.Cluster, peer *pairing.Record, recovered bool) Rival {
+	holds := func(what string) string {
+		return fmt.Sprintf("mirror store %s holds %s of cluster %s", c.MirrorStore, what, c.Name)
+	}
+	const follow = "delete this cluster and create it with standby = true"
+	switch {
+	case peer == nil:
+		return Rival{}
+	case peer.Dissolved():
+		return Rival{Warning: holds("a detached copy") + ", which may accept writes independently of this one. To follow that copy instead, " + follow}
+	case peer.Role() != pairing.RolePrimary && !peer.In(pairing.Promoting, pairing.TakingOver):
+		if recovered {
+			return Rival{}
+		}
+		return Rival{Warning: holds("an earlier standby") + ", which will not follow this new cluster. To continue with its data, promote it, then " + follow}
+	case recovered:
+		return Rival{Warning: holds("the primary") + ": keep clients away from this region until `redoubt standby status` shows that it has rejoined"}
+	}
+	return Rival{Refusal: holds("the primary") + fmt.Sprintf(", so a second primary here would accept writes without its data. "+
+		"Set standby = true, or run `redoubt standby create --cluster %s --mirror-store %s`. For an unrelated cluster, choose another name", c.Name, c.MirrorStore)}
+}
