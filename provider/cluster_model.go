@@ -43,6 +43,7 @@ type clusterFacts struct {
 	KMSKeyARN              types.String `tfsdk:"kms_key_arn"`
 	EncryptSnapshots       types.Bool   `tfsdk:"encrypt_snapshots"`
 	CAGeneration           types.Int64  `tfsdk:"ca_generation"`
+	DeletionProtection     types.Bool   `tfsdk:"deletion_protection"`
 	Status                 types.String `tfsdk:"status"`
 	ClusterEndpoint        types.List   `tfsdk:"cluster_endpoint"`
 	ReaderEndpoint         types.List   `tfsdk:"reader_endpoint"`
@@ -100,6 +101,7 @@ func (m *clusterFacts) fill(ctx context.Context, r *wire.Resource[spec.Cluster],
 	m.AvailabilityZones = setValue(ctx, c.AvailabilityZones, m.AvailabilityZones, diags)
 	m.KMSKeyARN, m.EncryptSnapshots = textOrNull(c.KMSKeyARN), types.BoolValue(c.EncryptSnapshots)
 	m.CAGeneration = types.Int64Value(int64(c.CAGeneration))
+	m.DeletionProtection = types.BoolValue(c.Protected())
 	m.Status = types.StringValue(string(status.Status))
 	m.fillRegion(c, status.Region)
 	m.CACertificate = types.StringValue(status.CACertificate)
@@ -210,6 +212,9 @@ func (m *clusterModel) spec(config *clusterModel) (spec.Cluster, spec.Problems, 
 	c.MaintenanceWindow = r.text("maintenance_window", m.MaintenanceWindow)
 	c.AvailabilityZones = r.texts("availability_zones", m.AvailabilityZones)
 	c.Tags = r.tags(m.Tags, m.TagsAll)
+	if m.DeletionProtection.ValueBool() { // an older control plane rejects the field, even if it is false
+		c.DeletionProtection = new(true)
+	}
 	m.readKeys(r, &c)
 	m.readMirror(r, &c)
 	m.readRestore(r, &c)

@@ -84,6 +84,9 @@ func planNew(plan, config *clusterModel) {
 	if config.RestoreFrom.IsNull() {
 		plan.RestoredTo = types.StringNull()
 	}
+	if config.DeletionProtection.IsNull() {
+		plan.DeletionProtection = types.BoolValue(false)
+	}
 	if config.UpgradePolicy.IsNull() {
 		plan.UpgradePolicy = types.StringNull()
 	}
@@ -138,6 +141,7 @@ func (r *clusterResource) planDelete(ctx context.Context, state *clusterModel, d
 	final := state.FinalSnapshotName.ValueString()
 	switch {
 	case state.Status.ValueString() == string(spec.Deleting):
+	case refuseProtected(state, "delete", diags):
 	case final == "":
 		diags.AddAttributeWarning(path.Root("final_snapshot_name"), "The data will be deleted",
 			fmt.Sprintf("Cluster %s will be deleted without a final snapshot, because its state has no final_snapshot_name. Its existing snapshots are kept.", state.Name.ValueString()))
@@ -164,7 +168,7 @@ func (r *clusterResource) checkFinal(ctx context.Context, final string, diags *d
 
 // planReplace refuses a replacement that loses data.
 func (r *clusterResource) planReplace(ctx context.Context, state, plan *clusterModel, replaced path.Paths, diags *diag.Diagnostics) {
-	if len(replaced) == 0 || !hasData(state) {
+	if len(replaced) == 0 || refuseProtected(state, "replace", diags) || !hasData(state) {
 		return
 	}
 	if final := state.FinalSnapshotName.ValueString(); final != "" {
@@ -200,6 +204,9 @@ func planChange(state, plan, config *clusterModel, observed []int64, pending boo
 		plan.NodeMemory = state.NodeMemory
 	}
 	plan.RestoredTo = state.RestoredTo
+	if config.DeletionProtection.IsNull() {
+		plan.DeletionProtection = state.DeletionProtection
+	}
 	asksForPort := !config.Port.IsNull() && isWish(config.Port, observed)
 	if !config.Port.IsNull() && !asksForPort && !state.Port.IsNull() {
 		plan.Port = state.Port

@@ -130,13 +130,17 @@ func (r *clusterResource) Update(ctx context.Context, req resource.UpdateRequest
 	mine.SkipUnsupportedIndexes = base.SkipUnsupportedIndexes
 	mine.KeepRestore(&base)
 	mine.Standby = base.Standby
+	remote := r.remote()
+	if base.Protected() && !mine.Protected() {
+		mine, remote.input = explicitProtection(mine), explicitProtection
+	}
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	changed, err := whileHostsRegister(ctx, r.Client, func() (*wire.Resource[spec.Cluster], error) {
 		if err := r.settleEngines(ctx, &base, &mine); err != nil {
 			return nil, err
 		}
-		return r.remote().change(ctx, name, base, mine)
+		return remote.change(ctx, name, base, mine)
 	})
 	if err != nil {
 		at.errored(&resp.Diagnostics, "Cluster "+name+" was not changed", err)
@@ -146,7 +150,7 @@ func (r *clusterResource) Update(ctx context.Context, req resource.UpdateRequest
 	if operation == "" {
 		operation = pendingOperation(ctx, req.Private, &resp.Diagnostics)
 	}
-	if now := r.remote().finish(ctx, name, operation, resp.Private, &resp.Diagnostics, modification); now != nil {
+	if now := remote.finish(ctx, name, operation, resp.Private, &resp.Diagnostics, modification); now != nil {
 		plan.keep(ctx, now, &resp.State, &resp.Diagnostics)
 	}
 }

@@ -103,10 +103,11 @@ func clusterArguments() map[string]schema.Attribute {
 		"final_snapshot_name": schema.StringAttribute{Validators: notEmpty, Optional: true,
 			MarkdownDescription: "Name of a snapshot to create when the cluster is deleted. Apply it before you plan the deletion, because Terraform deletes " +
 				"using the value in the state."},
+		"deletion_protection": protectionAttribute(),
 		"prevent_data_loss": schema.BoolAttribute{Optional: true, Computed: true, Default: booldefault.StaticBool(true),
 			MarkdownDescription: "Reject plans that replace the cluster without a `final_snapshot_name`, or that replace a " +
 				"cluster that became available after its creation failed. Default true. The provider cannot see replacements " +
-				"forced by `-replace` or `replace_triggered_by`; use `lifecycle.prevent_destroy` against those."},
+				"forced by `-replace` or `replace_triggered_by`; use `deletion_protection` or `lifecycle.prevent_destroy` against those."},
 	}
 }
 

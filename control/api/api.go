@@ -73,6 +73,8 @@ type Access struct {
 	DefaultKMSKeyARN string
 	// DefaultsVersion is given to new clusters that name none and have no source.
 	DefaultsVersion int
+	// FinalSnapshots gives a temporary snapshot to deletions that ask for the default.
+	FinalSnapshots bool
 	// ChangesMemory bounds the sum of node_memory over the streams of changes that hold a cluster's data,
 	// and the memory for a live restore.
 	ChangesMemory bytesize.Size

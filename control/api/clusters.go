@@ -19,6 +19,7 @@ func (a *API) clusters() *endpoint[spec.Cluster, spec.Cluster, spec.Cluster] {
 		keepKeys(was, c, given)
 		c.KeepRestore(was)
 		c.KeepMirror(was)
+		c.DeletionProtection = was.DeletionProtection
 		c.UpgradePolicy, c.RestartedAt = was.UpgradePolicy, was.RestartedAt
 		c.NumShards, c.ClusterMode = was.NumShards, was.ClusterMode
 		c.SkipUnsupported, c.SkipUnsupportedIndexes = was.SkipUnsupported, was.SkipUnsupportedIndexes
@@ -28,6 +29,9 @@ func (a *API) clusters() *endpoint[spec.Cluster, spec.Cluster, spec.Cluster] {
 			return *c, spec.Problems{{Path: "name", Message: "belongs to a cluster that this control plane does not manage: choose another name"}}
 		}
 		if err := a.settleMode(r.Context(), was, c); err != nil {
+			return *c, err
+		}
+		if err := a.settleProtection(r.Context(), was, c); err != nil {
 			return *c, err
 		}
 		if err := a.settleMirror(r, was, c); err != nil {

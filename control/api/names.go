@@ -91,6 +91,9 @@ func (a *API) snapshots() *endpoint[spec.Snapshot, spec.Snapshot, spec.Snapshot]
 		if was != nil {
 			return *s, nil
 		}
+		if s.Temporary {
+			return *s, spec.Problems{{Path: "temporary", Message: "is only set by the deletion of a cluster"}}
+		}
 		return *s, a.checkSnapshotName(r, "name", s.ClusterName, s.Name)
 	}
 	return e

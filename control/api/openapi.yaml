@@ -187,6 +187,7 @@ paths:
     delete:
       summary: Delete a cluster
       description: |
+        A cluster with `deletion_protection` is not deleted: the request gets 409.
         If the final snapshot cannot be created, the operation fails immediately and the data is kept. Send DELETE again with
         the same `final_snapshot_name`, a different one, or none. Deleting a cluster also ends its import.
         A mirror first gets the last writes and the final snapshot, and stays. Deleting a standby keeps the mirror in its own bucket too.
@@ -858,6 +859,7 @@ components:
         | `/problems/generation` | 409 | The regions have changed their roles since the given `generation` |
         | `/problems/in-use` | 409 | Other resources reference this one |
         | `/problems/deleting` | 409 | The resource is being deleted; wait for `operation` |
+        | `/problems/protected` | 409 | The cluster has `deletion_protection` |
         | `/problems/built-in` | 409 | Built-in resources cannot be changed or deleted |
         | `/problems/phase` | 409 | The current phase of the cluster, import or restore does not allow the request |
         | `/problems/unfinished` | 409 | Another restore must be resumed or canceled first |
@@ -943,8 +945,9 @@ components:
         ca_generation: {type: integer, minimum: 0, default: 0, description: "Increase it to rotate the cluster's certificate authority, as `redoubt cluster rotate-ca` does. It cannot decrease. Unchanged if omitted"}
         mirror_store: {type: string, description: "The other region's store, by its name in the control plane's `--mirror-store`. `none` stops the mirror. Unchanged if omitted. A change needs a token without a scope, and is rejected while the cluster is paired"}
         mirror_retention: {type: string, description: "How far back the mirror can be restored, such as `7d`. Unchanged if omitted. A change needs a token without a scope"}
+        deletion_protection: {type: boolean, description: "Refuse to delete the cluster. Absent means false. Unchanged if omitted. Turning it on gets 409 while an older control plane runs"}
         drill: {type: boolean, description: "Begin with the latest data of `restore_from`, and keep following its users, parameters and CA. It cannot be changed"}
-        standby: {type: boolean, description: "Create the standby of the cluster with this name in `mirror_store`, or with `none` from its mirror in this region alone. It cannot be changed; the status has the current role"}
+        standby: {type: boolean, description: "Create the standby of the cluster with this name in `mirror_store`, or with `none` from its mirror in this region alone. It cannot be changed; the status has the current role. Without it, a creation gets 422 if `mirror_store` holds the primary of a pair with this name"}
     ClusterStatus:
       type: object
       properties:
@@ -1317,11 +1320,13 @@ components:
         name: {type: string}
         cluster_name: {$ref: "#/components/schemas/Name"}
         tags: {$ref: "#/components/schemas/Tags"}
+        temporary: {type: boolean, description: "Set on a snapshot from `default_final_snapshot`, which expires. Clear it to keep the snapshot"}
     SnapshotStatus:
       type: object
       properties:
         status: {type: string, enum: [creating, available, deleting, failed]}
-        source: {type: string, enum: [manual, automated, system], description: "`manual` snapshots are kept until you delete them. `automated` ones expire after `snapshot_retention_limit` days. `system` ones speed up node starts and support `log-retention`"}
+        expires_at: {$ref: "#/components/schemas/Time", description: "When a `temporary` snapshot is deleted: 24 hours after its cluster's deletion has finished"}
+        source: {type: string, enum: [manual, automated, system], description: "`manual` snapshots are kept until you delete them, unless they are `temporary`. `automated` ones expire after `snapshot_retention_limit` days. `system` ones speed up node starts and support `log-retention`"}
         reason: {type: string}
         created_at: {$ref: "#/components/schemas/Time"}
         cluster_name: {type: string}
@@ -1334,6 +1339,8 @@ components:
       type: object
       properties:
         final_snapshot_name: {type: string, description: "Name of a snapshot to create before the cluster is deleted. If omitted, none is created"}
+        default_final_snapshot: {type: boolean, description: "Without `final_snapshot_name`, create a `temporary` snapshot if the control plane has `--final-snapshots`, except of a standby or a drill. `deleting.final_snapshot_name` in the response names it. A repeated deletion keeps its earlier choice. The command line sends this"}
+        skip_final_snapshot: {type: boolean, description: "Create no final snapshot, and cancel that of an earlier request. A snapshot that is already complete is kept"}
         generation: {type: integer, description: "If given, the deletion gets 409 unless this is still the cluster's region generation"}
     NewImport:
       type: object

@@ -87,6 +87,8 @@ func problemOf(err error) (p wire.Problem, retryAfter int, known bool) {
 	case errors.As(err, &deleting):
 		set(http.StatusConflict, wire.ProblemDeleting, "Being deleted")
 		p.Operation = deleting.Operation
+	case errors.As(err, new(*store.ProtectedError)):
+		set(http.StatusConflict, wire.ProblemProtected, "Deletion protection")
 	case errors.Is(err, store.ErrExists):
 		set(http.StatusConflict, wire.ProblemExists, "Already exists")
 	case errors.Is(err, store.ErrBuiltIn):

@@ -275,12 +275,9 @@ func (e *endpoint[S, In, Out]) delete(r *request) (reply, error) {
 	if o.Version, err = r.version(fields); err != nil {
 		return reply{}, err
 	}
+	var d wire.DeleteCluster
 	if e.kind == wire.Clusters {
-		var d wire.DeleteCluster
 		err = fields.over(&d, false).Err()
-		o.FinalSnapshotName = d.FinalSnapshotName
-		check := store.Precondition(func(ctx context.Context) ([]clientv3.Cmp, error) { return e.api.checkDeletion(ctx, name, d.Generation) })
-		o.Check = &check
 	} else {
 		err = fields.over(&struct{}{}, false).Err()
 	}
@@ -294,8 +291,8 @@ func (e *endpoint[S, In, Out]) delete(r *request) (reply, error) {
 	if err := x.mayDelete(e.kind, name); err != nil {
 		return reply{}, err
 	}
-	if o.FinalSnapshotName != "" {
-		if err := e.api.checkSnapshotName(r, "final_snapshot_name", name, o.FinalSnapshotName); err != nil {
+	if e.kind == wire.Clusters {
+		if err := e.api.settleDeletion(r, name, d, &o); err != nil {
 			return reply{}, err
 		}
 	}
@@ -307,7 +304,11 @@ func (e *endpoint[S, In, Out]) delete(r *request) (reply, error) {
 	if err != nil {
 		return reply{}, e.api.explainMissing(r, e.kind, name, err)
 	}
-	r.changes(&gone.Spec, wire.DeleteCluster{FinalSnapshotName: o.FinalSnapshotName})
+	audited := wire.DeleteCluster{SkipFinalSnapshot: d.SkipFinalSnapshot}
+	if gone.Deleting != nil {
+		audited.FinalSnapshotName = gone.Deleting.FinalSnapshotName
+	}
+	r.changes(&gone.Spec, audited)
 	r.event.Operation = gone.Operation
 	if gone.Deleting != nil {
 		return e.answer(http.StatusAccepted, gone), nil

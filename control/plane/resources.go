@@ -149,7 +149,7 @@ func (r resources) Snapshots(ctx context.Context) ([]reconcile.Snapshot, error) 
 			s = spec.SnapshotStatus{Status: spec.Creating, Source: spec.Manual}
 		}
 		s.ClusterName = found.Spec.ClusterName
-		out[i] = reconcile.Snapshot{Name: found.Spec.Name, Status: s, Deleting: found.Deleting != nil, Created: found.Created}
+		out[i] = reconcile.Snapshot{Name: found.Spec.Name, Status: s, Deleting: found.Deleting != nil, Created: found.Created, Temporary: found.Spec.Temporary}
 	}
 	return out, nil
 }

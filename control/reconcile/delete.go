@@ -55,6 +55,10 @@ func (d *decider) delete() {
 // manualSnapshots reports whether one that somebody asked for is being made.
 func (d *decider) manualSnapshots() bool {
 	for _, s := range d.in.Snapshots {
+		if s.Deleting && d.in.Jobs[makeKey(s.Name)].Running { // it could store objects after the purge
+			d.pend("canceling snapshot %s", s.Name)
+			return true
+		}
 		final := s.Name == d.in.Cluster.Deleting.FinalSnapshotName // was dealt with
 		if s.Status.Source == spec.Manual && s.Status.Status == spec.Creating && !s.Deleting && !final {
 			d.pend("creating snapshot %s", s.Name)
@@ -114,7 +118,7 @@ func (d *decider) finalSnapshot() bool {
 			d.block("shard %d cannot be read", i)
 			return false
 		case !st.Initialized && d.in.Cluster.Status.ObservedVersion > 0:
-			d.stall("final snapshot %s cannot be created because etcd has lost shard %d: see `redoubt recover`, or delete the cluster without a final snapshot", name, i)
+			d.stall("final snapshot %s cannot be created because etcd has lost shard %d: see `redoubt recover`, or delete the cluster without a final snapshot (--skip-final-snapshot)", name, i)
 			return false
 		}
 		begun = begun && st.Initialized // no node has run before all are
@@ -130,10 +134,10 @@ func (d *decider) finalSnapshot() bool {
 	case made == nil:
 		d.act(CreateSnapshot{Name: name, Source: spec.Manual})
 	case made.Status.Status == spec.Failed:
-		d.stall("final snapshot %s cannot be created: %s. The data is kept: delete the cluster again once that is fixed, or without a final snapshot", name, made.Status.Reason)
+		d.stall("final snapshot %s cannot be created: %s. The data is kept: delete the cluster again once that is fixed, or without a final snapshot (--skip-final-snapshot)", name, made.Status.Reason)
 		return false
 	case made.Status.Reason != "":
-		d.block("retrying final snapshot %s: %s", name, made.Status.Reason)
+		d.block("retrying final snapshot %s: %s. To cancel it, delete the cluster with --skip-final-snapshot", name, made.Status.Reason)
 	}
 	d.pend("creating final snapshot %s", name)
 	return false

@@ -219,7 +219,7 @@ func (d *Driver) list(ctx context.Context) error {
 		return err
 	}
 	for _, s := range snapshots {
-		if s.Deleting || s.Status.Status == "" || s.Status.Status == spec.Creating {
+		if s.Deleting || s.Status.Status == "" || s.Status.Status == spec.Creating || s.expiryDue(time.Now()) {
 			d.queue.add(keySnapshots + s.Name)
 		}
 	}

@@ -141,6 +141,8 @@ type Snapshot struct {
 	Status   spec.SnapshotStatus
 	Deleting bool
 	Created  time.Time // of the resource
+	// Temporary is spec.Snapshot.Temporary.
+	Temporary bool
 }
 
 // Log is how far the log has come since the newest snapshot.

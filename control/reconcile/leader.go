@@ -27,6 +27,7 @@ const (
 	knowsMirrors      = "mirrors"
 	knowsDefaults     = "defaults-2"
 	knowsDrills       = "drills"
+	knowsProtection   = "deletion-protection"
 )
 
 // TooOldToRestore names the control planes that may be elected and do not know restore_from.
@@ -62,6 +63,11 @@ func TooOldForDefaults(ctx context.Context, cli *clientv3.Client) (ids []string,
 // TooOldForDrills lists the control planes that know neither drills nor encrypted catalogs.
 func TooOldForDrills(ctx context.Context, cli *clientv3.Client) (ids []string, err error) {
 	return tooOld(ctx, cli, knowsDrills)
+}
+
+// TooOldToProtect lists the control planes that do not know deletion protection.
+func TooOldToProtect(ctx context.Context, cli *clientv3.Client) (ids []string, err error) {
+	return tooOld(ctx, cli, knowsProtection)
 }
 
 func tooOld(ctx context.Context, cli *clientv3.Client, word string) (ids []string, err error) {
@@ -169,7 +175,7 @@ func leadOnce(ctx context.Context, cli *clientv3.Client, id string, ttl time.Dur
 		case <-term.Done():
 		}
 	}()
-	if _, err := cli.Put(term, fmt.Sprintf("%s%x", restorers, session.Lease()), knowsImports+" "+knowsLiveRestores+" "+knowsShards+" "+knowsMirrors+" "+knowsDefaults+" "+knowsDrills, clientv3.WithLease(session.Lease())); err != nil {
+	if _, err := cli.Put(term, fmt.Sprintf("%s%x", restorers, session.Lease()), knowsImports+" "+knowsLiveRestores+" "+knowsShards+" "+knowsMirrors+" "+knowsDefaults+" "+knowsDrills+" "+knowsProtection, clientv3.WithLease(session.Lease())); err != nil {
 		return fmt.Errorf("campaign: %w", err)
 	}
 	e := concurrency.NewElection(session, electionKey)

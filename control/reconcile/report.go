@@ -76,6 +76,8 @@ func (d *decider) operations(settled bool) []Operation {
 	for _, o := range d.in.Operations {
 		before := o
 		switch {
+		case o.Kind == "delete" && d.in.Cluster.Spec.Protected() && o.Version <= d.in.Cluster.Version:
+			o.State, o.Text = OpFailed, "the cluster has deletion protection, which the control plane that accepted this request is too old to know"
 		case o.Kind == "delete" && d.in.Cluster.Deleting == nil: // it was requested after this pass had read the cluster
 		case o.Kind == "delete" && d.stalled != "":
 			o.State, o.Text = OpFailed, d.stalled

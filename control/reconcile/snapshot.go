@@ -24,6 +24,13 @@ type SnapshotInput struct {
 	// Made is what a job that is done has made.
 	Made       spec.SnapshotStatus
 	Operations []Operation
+	// Restoring says that a cluster has yet to load the snapshot. It is only set for an expired one.
+	Restoring bool
+}
+
+// final reports whether a cluster's deletion waits for the snapshot.
+func (in *SnapshotInput) final() bool {
+	return in.Cluster != nil && in.Cluster.Deleting != nil && in.Cluster.Deleting.FinalSnapshotName == in.Snapshot.Name
 }
 
 // SnapshotDecision is what to do about a snapshot now.
@@ -31,6 +38,8 @@ type SnapshotDecision struct {
 	Status     spec.SnapshotStatus
 	Start      *StartJob
 	Remove     bool // nothing of it is left
+	Expire     bool // request its deletion
+	Cancel     bool // stop the job that creates it
 	Operations []Operation
 	Again      time.Duration
 }
@@ -50,6 +59,8 @@ func DecideSnapshot(in SnapshotInput) SnapshotDecision {
 		d.remove(in)
 	} else if st.Status == "" || st.Status == spec.Creating {
 		d.create(in)
+	} else {
+		d.expire(in)
 	}
 	for _, o := range in.Operations {
 		before := o
@@ -86,7 +97,7 @@ func (d *SnapshotDecision) create(in SnapshotInput) {
 	st, j := &d.Status, in.Making
 	st.Status, st.Reason = spec.Creating, j.Err
 	wait := j.RetryAt.Sub(in.Now)
-	final := in.Cluster != nil && in.Cluster.Deleting != nil && in.Cluster.Deleting.FinalSnapshotName == in.Snapshot.Name
+	final := in.final()
 	switch {
 	case j.Done:
 		made := in.Made
@@ -114,6 +125,7 @@ func (d *SnapshotDecision) create(in SnapshotInput) {
 func (d *SnapshotDecision) remove(in SnapshotInput) {
 	j := in.Removing
 	d.Status.Status, d.Status.Reason = spec.Deleting, j.Err
+	d.Cancel = in.Making.Running && in.Cluster != nil && in.Cluster.Deleting != nil // that deletion waits for the job
 	switch wait := j.RetryAt.Sub(in.Now); {
 	case in.Making.Running, j.Running:
 	case j.Done:

@@ -37,6 +37,11 @@ func (d *Driver) attemptSnapshot(ctx context.Context, name string, l *lists) (ti
 	if in.Operations, err = l.operations(ctx, keySnapshots+name); err != nil {
 		return 0, err
 	}
+	if s := &in.Snapshot; s.expiryDue(in.Now) && !s.Status.ExpiresAt.IsZero() {
+		if in.Restoring, err = restoring(ctx, d.cfg.Store, name); err != nil {
+			return 0, err
+		}
+	}
 	jobs := d.jobs.Statuses(cluster)
 	in.Making, in.Removing = jobOf(jobs[makeKey(name)]), jobOf(jobs[removeKey(name)])
 	in.Made, _ = jobs[makeKey(name)].Result.(spec.SnapshotStatus)
@@ -56,6 +61,12 @@ func (d *Driver) carryOutSnapshot(ctx context.Context, in SnapshotInput, made Sn
 		if err := d.cfg.Store.SetOperation(ctx, o); err != nil {
 			return 0, err
 		}
+	}
+	if made.Expire {
+		return 0, d.cfg.Store.DeleteSnapshot(ctx, name)
+	}
+	if made.Cancel {
+		d.jobs.Stop(cluster, makeKey(name))
 	}
 	if made.Remove {
 		if err := d.cfg.Store.RemoveSnapshot(ctx, name); err != nil {

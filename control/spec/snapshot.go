@@ -17,7 +17,7 @@ func (s *Snapshot) Validate() Problems {
 	return p
 }
 
-// CheckChange reports what cannot be changed: all but the tags.
+// CheckChange reports what cannot be changed: all but the tags, and the end of an expiry.
 func (s *Snapshot) CheckChange(next *Snapshot) Problems {
 	var p Problems
 	if s.Name != next.Name {
@@ -25,6 +25,9 @@ func (s *Snapshot) CheckChange(next *Snapshot) Problems {
 	}
 	if s.ClusterName != next.ClusterName {
 		p.add("cluster_name", "cannot be changed: a snapshot belongs to one cluster")
+	}
+	if next.Temporary && !s.Temporary {
+		p.add("temporary", "can only be cleared")
 	}
 	return p
 }

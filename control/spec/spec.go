@@ -68,6 +68,9 @@ type Cluster struct {
 	DefaultsVersion int `json:"defaults_version,omitempty"`
 	// Inherit lists the fields that a standby takes from the primary region when it is created. The API completes it.
 	Inherit []string `json:"inherit,omitempty"`
+	// DeletionProtection makes the API refuse to delete the cluster. In an update, nil keeps the current value, so that
+	// a client that does not know the field cannot clear it. It is stored as true or nil: see Protected.
+	DeletionProtection *bool `json:"deletion_protection,omitempty"`
 }
 
 // User is who may log in to clusters whose ACL names it. No password is kept, only
@@ -110,4 +113,6 @@ type Snapshot struct {
 	Name        string            `json:"name"`
 	ClusterName string            `json:"cluster_name"`
 	Tags        map[string]string `json:"tags"`
+	// Temporary marks a final snapshot that expires TemporaryRetention after its cluster was deleted. It can only be cleared.
+	Temporary bool `json:"temporary,omitempty"`
 }

@@ -170,6 +170,8 @@ type SnapshotStatus struct {
 	Reason      string    `json:"reason,omitempty"`
 	CreatedAt   time.Time `json:"created_at,omitzero"`
 	ClusterName string    `json:"cluster_name"`
+	// ExpiresAt is when a temporary snapshot is deleted. It is set once its cluster's deletion has finished.
+	ExpiresAt time.Time `json:"expires_at,omitzero"`
 	// ClusterConfiguration is the cluster as it was asked for at the time.
 	ClusterConfiguration *Cluster `json:"cluster_configuration,omitempty"`
 	// URIs are its files, one a shard.

@@ -29,5 +29,6 @@
 //
 // Only the reconciler writes a status, and this package does not interpret it. Each of its writes carries a
 // Fence, its election key, so a deposed reconciler can change nothing. The status of a cluster in cluster
-// mode is stored in a wrapper that keeps older control planes from reconciling it (guard.go).
+// mode, or with deletion protection, is stored in a wrapper that keeps older control planes from
+// reconciling it (guard.go).
 package store

@@ -42,6 +42,14 @@ func (e *InUseError) Error() string {
 	return fmt.Sprintf("%s is in use by %s%s: change or delete those first", e.Resource, strings.Join(by, ", "), more)
 }
 
+// ProtectedError refuses the deletion of a cluster that has deletion protection.
+type ProtectedError struct{ Cluster string }
+
+func (e *ProtectedError) Error() string {
+	return fmt.Sprintf("cluster %s has deletion protection: to delete it, first run `redoubt cluster update %[1]s --deletion-protection=false`, "+
+		"or apply deletion_protection = false in Terraform", e.Cluster)
+}
+
 // DeletingError says that a resource is on its way out.
 type DeletingError struct {
 	Resource  string

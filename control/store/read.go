@@ -52,7 +52,7 @@ func decode[S any](kv *mvccpb.KeyValue) (*wire.Resource[S], error) {
 	if err := json.Unmarshal(kv.Value, r); err != nil {
 		return nil, fmt.Errorf("%w: %s: %w", errUnreadable, kv.Key, err)
 	}
-	r.Status = unguardStatus(r.Status)
+	unguard(r)
 	return r, nil
 }
 

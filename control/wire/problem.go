@@ -36,6 +36,7 @@ const (
 	ProblemGeneration      = "/problems/generation"       // 409: the regions have changed their roles meanwhile
 	ProblemInUse           = "/problems/in-use"           // 409: others refer to it
 	ProblemDeleting        = "/problems/deleting"         // 409: it is being deleted
+	ProblemProtected       = "/problems/protected"        // 409: the cluster has deletion protection
 	ProblemBuiltIn         = "/problems/built-in"         // 409: it is there always and as it is
 	ProblemPhase           = "/problems/phase"            // 409: the phase of the cluster, import or restore does not allow it
 	ProblemUnfinished      = "/problems/unfinished"       // 409: another restore must be resumed or canceled first

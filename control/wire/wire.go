@@ -82,6 +82,10 @@ type DeleteCluster struct {
 	FinalSnapshotName string `json:"final_snapshot_name,omitempty"`
 	// Generation, if set, must be the cluster's Region.Generation.
 	Generation *uint64 `json:"generation,omitempty"`
+	// DefaultFinalSnapshot asks for a temporary final snapshot, if the installation keeps those.
+	DefaultFinalSnapshot bool `json:"default_final_snapshot,omitempty"`
+	// SkipFinalSnapshot also cancels the final snapshot of a deletion that is in progress.
+	SkipFinalSnapshot bool `json:"skip_final_snapshot,omitempty"`
 }
 
 // Failover asks for a planned hand-over of a shard.

@@ -74,7 +74,7 @@ func (s *setup) found(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	shared.Defaults = record.Defaults
+	shared.Defaults, shared.FinalSnapshots = record.Defaults, record.FinalSnapshots
 	record.EndpointAddress = cmp.Or(shared.EndpointAddress, record.EndpointAddress)
 	shared.Key, shared.EndpointAddress = cmp.Or(shared.Key, record.Key), record.EndpointAddress
 	if err := home.PlaceKey(shared.Key, s.secrets.MasterKey); err != nil {
@@ -107,7 +107,7 @@ func foundEtcd(ctx context.Context, dir home.Dir, s home.State, generation int, 
 
 // newRecord creates the secrets of a new installation.
 func (s *setup) newRecord(ctx context.Context) (*founding.Record, error) {
-	record := &founding.Record{Key: "file:" + s.dir.Path(home.MasterKey), Defaults: spec.NewestDefaults}
+	record := &founding.Record{Key: "file:" + s.dir.Path(home.MasterKey), Defaults: spec.NewestDefaults, FinalSnapshots: true}
 	if _, err := os.Stat(s.dir.Path(home.MasterKey)); s.request.Key == "" && errors.Is(err, fs.ErrNotExist) {
 		key := make([]byte, 32)
 		rand.Read(key)

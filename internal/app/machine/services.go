@@ -74,9 +74,12 @@ func (s *services) agentArgs(state home.State) []string {
 func (s *services) controlArgs(state home.State) []string {
 	_, metrics, _ := MetricsAddresses(state.Settings.MetricsListen)
 	path := s.cfg.Dir.Path
-	defaults := "" // an older installation may choose them in its --control-config
+	defaults, finalSnapshots := "", "" // an older installation may choose them in its --control-config
 	if state.Shared.Defaults != 0 {
 		defaults = strconv.Itoa(state.Shared.Defaults)
+	}
+	if state.Shared.FinalSnapshots {
+		finalSnapshots = "true"
 	}
 	return s.args("control", state, home.ControlCert, map[string]string{
 		"id": state.Self.Name, "listen": state.Self.At(state.Settings.APIPort), "endpoint-address": state.Shared.EndpointAddress,
@@ -84,7 +87,7 @@ func (s *services) controlArgs(state home.State) []string {
 		"etcd-issuer-cert": path(home.CA), "etcd-issuer-key": path(home.CAKey),
 		"default-kms-key-arn": strings.TrimPrefix(state.Shared.Key, "awskms:"), "backup-state": "true",
 		"temp-dir": path(home.Temp), "metrics-listen": metrics, "config": state.Settings.ControlConfig,
-		"floating-address": state.Shared.EndpointAddress, "defaults-version": defaults,
+		"floating-address": state.Shared.EndpointAddress, "defaults-version": defaults, "final-snapshots": finalSnapshots,
 	})
 }
 

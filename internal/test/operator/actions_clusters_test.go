@@ -3,6 +3,7 @@ package operator
 import (
 	"context"
 	"fmt"
+	"regexp"
 	"syscall"
 	"time"
 
@@ -87,6 +88,24 @@ func undoDeletion(w *world) {
 	w.send(w.east, "shop", "DEL", key)
 	w.do(w.anyMachine(), "restore --cluster shop --at %s --yes", before)
 	w.checkKey("shop", key)
+}
+
+// undoClusterDeletion deletes a cluster right after a write, and restores it from its final snapshot.
+func undoClusterDeletion(w *world) {
+	m, name := w.anyMachine(), w.newName("precious")
+	w.do(m, "cluster create %s --deletion-protection --acl-name shop --wait %s", name, small)
+	w.refused(m, "cluster delete "+name, "deletion protection")
+	w.do(m, "cluster update %s --deletion-protection=false --wait", name)
+	w.send(w.east, name, "SET", "last", 1)
+	restore := regexp.MustCompile(`cluster create .*`).FindString(w.do(m, "cluster delete %s --wait", name))
+	final := w.find(`(`+name+`-final-\w+)`, w.plainly(m, "snapshot ls"))
+	if restore == "" && (w.modifier == interrupted || w.modifier == cutOff) { // the first attempt has done the work
+		restore = fmt.Sprintf("cluster create %s --snapshot-name %s --acl-name shop --wait %s", name, final, small)
+	}
+	w.plainly(m, "%s", restore)
+	w.plainly(m, "snapshot delete %s", final) // as its expiry does
+	w.checkKey(name, "last")
+	w.do(m, "cluster delete %s --skip-final-snapshot --wait", name)
 }
 
 // reshard changes a cluster's shards through the control plane, and also behind its back.

@@ -25,13 +25,14 @@ func (w *world) newBackup() string {
 	return name
 }
 
+// availableBackups omits the final snapshots of deleted clusters, which are no backups of shop.
 func (w *world) availableBackups() (names []string) {
 	w.await(healthCheck, "the backups are listed", func(ctx context.Context) error {
 		return w.east.withAPI(func(api *apiclient.Client) error {
 			all, err := api.Snapshots.List(ctx)
 			for _, s := range all {
 				var status spec.SnapshotStatus
-				if json.Unmarshal(s.Status, &status) == nil && status.Status == "available" {
+				if json.Unmarshal(s.Status, &status) == nil && status.Status == "available" && !s.Spec.Temporary {
 					names = append(names, s.Spec.Name)
 				}
 			}
@@ -64,7 +65,7 @@ func (w *world) checkBackups(all bool) {
 		if lost := w.missing(w.east, target, b.writes); len(lost) > 0 {
 			w.violate(backupsCheck, "%s lacks %s", name, describe(lost))
 		}
-		w.plainly(m, "cluster delete %s --wait", target)
+		w.plainly(m, "cluster delete %s --skip-final-snapshot --wait", target)
 		b.restored = now
 	}
 	for name := range unlisted {

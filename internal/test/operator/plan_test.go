@@ -24,6 +24,7 @@ var actions = map[string]action{
 	"parameters":   {changeParameters, anyModifier},
 	"rotate":       {rotateKeys, anyModifier},
 	"undo":         {undoDeletion, anyModifier},
+	"undelete":     {undoClusterDeletion, anyModifier},
 	"reshard":      {reshard, anyModifier},
 	"import":       {importRedis, anyModifier},
 	"wrong-target": {mistakeTheTarget, anyModifier},

@@ -155,6 +155,7 @@ func clusterFlags(f *pflag.FlagSet) {
 	f.Int("defaults-version", 0, "1, or 2 to leave room for the program in maxmemory and keep the primary near etcd's leader (default for a new cluster: its source's, or the installation's)")
 	f.String("mirror-store", "", "the other region's store, by its name in the control plane's --mirror-store; an empty value stops the mirror")
 	f.String("mirror-retention", "", "how far back the mirror can be restored, such as 7d (default: as for \"redoubt mirror\")")
+	f.Bool("deletion-protection", false, "refuse to delete the cluster, until an update sets --deletion-protection=false")
 	f.String("description", "", "free-form description")
 	f.StringToString("tags", nil, "tags, as key=value pairs")
 }
@@ -238,33 +239,6 @@ the commands under Operations with --cluster.
 	return cmd
 }
 
-func newClusterDelete(r *resourceCommands[spec.Cluster, spec.Cluster]) *cobra.Command {
-	cmd := &cobra.Command{
-		Use: "delete NAME", Aliases: []string{"rm", "remove"}, Short: "Delete a cluster and its data",
-		Long: `Deletes a cluster and all its data. Its manual snapshots are kept. --final-snapshot-name
-takes one more snapshot first; if that snapshot fails, nothing is deleted. The command
-does not ask for confirmation.
-
-If the cluster's creation did not succeed, data that existed before it is kept.
-A mirror is always kept, also when its standby is deleted.
-
-` + exit.Help,
-		Example: "  redoubt cluster delete main --final-snapshot-name main-last --wait",
-		Args:    usage.OneArg("name"),
-	}
-	final := cmd.Flags().String("final-snapshot-name", "", "name of a snapshot to take before the deletion (default: none)")
-	w := controlapi.AddWait(cmd)
-	a := controlapi.AddFlags(cmd)
-	cmd.RunE = controlapi.Run(a, func(cmd *cobra.Command, c *apiclient.Client, args []string) error {
-		gone, err := c.Clusters.DeleteWith(cmd.Context(), args[0], wire.DeleteCluster{FinalSnapshotName: *final})
-		if err != nil {
-			return err
-		}
-		return r.changed(cmd, c, a, w, args[0], gone, "is being deleted", "was deleted")
-	})
-	return cmd
-}
-
 func newClusterRotateCA(r *resourceCommands[spec.Cluster, spec.Cluster]) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "rotate-ca NAME", Short: "Rotate a cluster's certificate authority",
@@ -342,6 +316,9 @@ func snapshotFacts(status json.RawMessage) [][2]string {
 	s := spec.SnapshotStatus{Status: "requested"}
 	_ = json.Unmarshal(status, &s) // as in snapshotRow
 	rows := [][2]string{{"status", string(s.Status)}, {"reason", s.Reason}, {"size", s.Size.Human()}, {"keys", strconv.Itoa(s.Keys)}}
+	if !s.ExpiresAt.IsZero() {
+		rows = append(rows, [2]string{"expires", output.Time(s.ExpiresAt)})
+	}
 	for _, uri := range s.URIs {
 		rows = append(rows, [2]string{"file", uri})
 	}

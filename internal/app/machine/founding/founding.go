@@ -40,7 +40,8 @@ type Record struct {
 	Founded         time.Time         `json:"founded"`
 	Key             string            `json:"key"` // as in home.Shared
 	EndpointAddress string            `json:"endpoint_address,omitempty"`
-	Defaults        int               `json:"defaults,omitempty"` // as in home.Shared
+	Defaults        int               `json:"defaults,omitempty"`        // as in home.Shared
+	FinalSnapshots  bool              `json:"final_snapshots,omitempty"` // as in home.Shared
 	Authorities     masterkey.Wrapped `json:"authorities"`
 }
 

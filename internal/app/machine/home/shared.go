@@ -30,6 +30,9 @@ type Shared struct {
 	EndpointAddress string `json:"endpoint_address,omitempty"`
 	// Defaults is the defaults_version of new clusters, fixed when the installation is founded.
 	Defaults int `json:"defaults,omitempty"`
+	// FinalSnapshots is the control planes' --final-snapshots, also fixed then. It is no part of Defaults, because a
+	// standby inherits that version, and an older region would reject a new one.
+	FinalSnapshots bool `json:"final_snapshots,omitempty"`
 	// Key names the master key: awskms:ARN, or file:PATH in the first machine's directory. Clusters' specs refer to it,
 	// so every machine keeps the key at that path.
 	Key string `json:"key"`

@@ -1,0 +1,54 @@
+package api_test
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/redoubtdb/redoubt/control/api"
+	"github.com/redoubtdb/redoubt/control/internal/apitest"
+	"github.com/redoubtdb/redoubt/control/wire"
+	"github.com/redoubtdb/redoubt/etcdfence"
+	"github.com/redoubtdb/redoubt/internal/storage/region/pairing"
+	"github.com/redoubtdb/redoubt/internal/storage/region/pairing/pairstore"
+	"github.com/redoubtdb/redoubt/internal/test/stores"
+	"github.com/redoubtdb/redoubt/s3segments"
+)
+
+func TestSecondPrimaryIsRefused(t *testing.T) {
+	s3 := stores.StartVersityGW(t)
+	west := s3segments.Config{URL: s3.URL("west"), Endpoint: s3.Endpoint, Region: "us-east-1", PathStyle: true, AccessKey: s3.AccessKey, SecretKey: s3.SecretKey, Attempts: 1}
+	a := apitest.StartWith(t, api.Access{MirrorStores: map[string]s3segments.Config{"west": west}})
+	for name, phase := range map[string]pairing.Phase{"shop": pairing.Promoted, "recovered": pairing.Promoted, "unseen": pairing.Promoted, "alone": pairing.Detached} {
+		west.Cluster = name
+		bucket, err := s3segments.OpenStore(t.Context(), west)
+		if err != nil {
+			t.Fatal(err)
+		}
+		err = pairstore.Open(bucket).Append(t.Context(), &pairing.Record{Format: 1, Number: 1, Generation: 2, Phase: phase, Region: "west", Peer: "east"})
+		if bucket.Close(); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if err := etcdfence.Open(a.Etcd, "recovered", 0, etcdfence.Options{}).Initialize(t.Context(), etcdfence.Sealed{}); err != nil {
+		t.Fatal(err)
+	}
+	create := func(fields string, status int, want string) {
+		t.Helper()
+		w := a.Do(t, apitest.Request{Method: "POST", Path: "/v1/clusters", Token: a.Tokens[wire.Admin],
+			Body: `{"node_memory":"1GiB","acl_name":"open-access","mirror_store":"west",` + fields + "}"})
+		got := w.Header().Get(wire.WarningHeader)
+		if w.Code != 201 {
+			got = w.Body.String()
+		}
+		if w.Code != status || !strings.Contains(got, want) || want == "" && got != "" {
+			t.Errorf("%s: %d %q, want %d %q", fields, w.Code, got, status, want)
+		}
+	}
+	create(`"name":"shop"`, 422, "standby = true")
+	create(`"name":"shop","standby":true`, 201, "")
+	create(`"name":"new"`, 201, "")
+	create(`"name":"alone"`, 201, "detached")
+	create(`"name":"recovered"`, 201, "rejoined")
+	s3.Kill()
+	create(`"name":"unseen"`, 201, "cannot be read")
+}
