@@ -16,7 +16,7 @@ import (
 
 func TestSecondPrimaryIsRefused(t *testing.T) {
 	s3 := stores.StartVersityGW(t)
-	west := s3segments.Config{URL: s3.URL("west"), Endpoint: s3.Endpoint, Region: "us-east-1", PathStyle: true, AccessKey: s3.AccessKey, SecretKey: s3.SecretKey, Attempts: 1}
+	west := s3segments.Config{URL: s3.URL("west"), Endpoint: s3.Endpoint, Region: s3.Region, PathStyle: true, AccessKey: s3.AccessKey, SecretKey: s3.SecretKey, Attempts: 1}
 	a := apitest.StartWith(t, api.Access{MirrorStores: map[string]s3segments.Config{"west": west}})
 	for name, phase := range map[string]pairing.Phase{"shop": pairing.Promoted, "recovered": pairing.Promoted, "unseen": pairing.Promoted, "alone": pairing.Detached} {
 		west.Cluster = name

@@ -55,10 +55,6 @@ func (d *decider) delete() {
 // manualSnapshots reports whether one that somebody asked for is being made.
 func (d *decider) manualSnapshots() bool {
 	for _, s := range d.in.Snapshots {
-		if s.Deleting && d.in.Jobs[makeKey(s.Name)].Running { // it could store objects after the purge
-			d.pend("canceling snapshot %s", s.Name)
-			return true
-		}
 		final := s.Name == d.in.Cluster.Deleting.FinalSnapshotName // was dealt with
 		if s.Status.Source == spec.Manual && s.Status.Status == spec.Creating && !s.Deleting && !final {
 			d.pend("creating snapshot %s", s.Name)

@@ -125,7 +125,7 @@ func (d *SnapshotDecision) create(in SnapshotInput) {
 func (d *SnapshotDecision) remove(in SnapshotInput) {
 	j := in.Removing
 	d.Status.Status, d.Status.Reason = spec.Deleting, j.Err
-	d.Cancel = in.Making.Running && in.Cluster != nil && in.Cluster.Deleting != nil // that deletion waits for the job
+	d.Cancel = in.Making.Running && in.Cluster != nil && in.Cluster.Deleting != nil // the cluster's purge is queued after it
 	switch wait := j.RetryAt.Sub(in.Now); {
 	case in.Making.Running, j.Running:
 	case j.Done:
