@@ -55,7 +55,7 @@ func TestDefaultFinalSnapshot(t *testing.T) {
 		{long + "2", "", byDefault, true},
 		{"plain", "", "", false},
 		{"skipped", "", ` {"skip_final_snapshot":true}`, false},
-		{"drill", `,"drill":true,"restore_from":"source"`, byDefault, false},
+		{"drill", `,"drill":true,"restore_from":"source","parameter_group_name":"default"`, byDefault, false},
 		{"standby", `,"standby":true,"mirror_store":"none"`, byDefault, false},
 	} {
 		admin.do(201, "POST clusters "+smallCluster(c.name, c.fields))
