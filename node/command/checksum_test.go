@@ -23,6 +23,17 @@ func finishChecksum(c *keyspace.Checksum) uint64 {
 	}
 }
 
+// audit returns a function that does one step of an endless series of audits, which must report nothing.
+func audit(t *testing.T, ks *keyspace.Keyspace) (step func(work int)) {
+	fresh := keyspace.Audit{Report: func(db int, name []byte) { t.Fatalf("the audit reports %q in database %d", name, db) }}
+	a := fresh
+	return func(work int) {
+		if a.Step(ks, work) {
+			a = fresh
+		}
+	}
+}
+
 // verification keeps a checksum of a subject running between its requests, and compares each result with the replica's.
 type verification struct {
 	enabled bool
@@ -110,6 +121,7 @@ func TestChecksumIsOfTheStateAtItsStart(t *testing.T) {
 				rng, s := rand.New(rand.NewPCG(seed, 0)), newJSONSubject(t, 2)
 				s.strict, s.ctx.Now, s.ks.Config().ListMaxListpackSize = false, testNow, 5
 				next, states := source(rng), map[uint64]keyspace.Digest{}
+				auditStep := audit(t, s.ks)
 				for round := range 60 {
 					want, tallied := finishChecksum(s.replica.BeginChecksum(slot.All())), uint64(0)
 					var c *keyspace.Checksum
@@ -131,6 +143,7 @@ func TestChecksumIsOfTheStateAtItsStart(t *testing.T) {
 						s.ctx.DeleteExpiredFields(0)
 						s.replicate()
 						c.Step(rng.IntN(1 + round%4*1000))
+						auditStep(16 << 10)
 					}
 					if got := finishChecksum(c); got+tallied != want {
 						t.Fatalf("seed %d, round %d: got %x, want %x", seed, round, got+tallied, want)

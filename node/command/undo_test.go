@@ -134,6 +134,7 @@ func abortUnits(t *testing.T, seed uint64, units int, source func(*rand.Rand) fu
 				t.Fatalf("seed %d: after the rollback of %.60q", seed, unit)
 			}
 		}
+		audit(t, s.ks)(1 << 30)
 		if running != nil && finishChecksum(running) != finishChecksum(s.replica.BeginChecksum(slot.All())) {
 			t.Fatalf("seed %d: the rollbacks of %.60q changed a running checksum", seed, unit)
 		}

@@ -78,6 +78,9 @@ func checkBucket(t failer, tb *table, i uint64, b *bucket) {
 func checkKeyspace(t failer, ks *Keyspace) {
 	t.Helper()
 	ks.Reclaim()
+	if found, _ := inconsistentKeys(ks); len(found) > 0 {
+		t.Fatalf("the audit reports %q", found)
+	}
 	inArenas := int64(0)
 	for _, db := range ks.dbs {
 		checkTable(t, &db.keys)

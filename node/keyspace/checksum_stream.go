@@ -19,6 +19,7 @@ type streamReader struct {
 
 // newStreamReader adds everything but entries and pending entries at once.
 func newStreamReader(v valueSum, s *Stream) *streamReader {
+	v.expectElements(s.Len())
 	limits := s.ProducerLimits()
 	r := &streamReader{valueSum: v, stream: s, unread: idRange{last: s.lastID}, pending: map[*StreamGroup]*pendingReader{}}
 	*v.sum += mix(v.key, streamPartSelf, s.lastID.MS, s.lastID.Seq, s.maxDeleted.MS, s.maxDeleted.Seq, s.added, uint64(limits.Seconds), uint64(limits.Records))
@@ -41,6 +42,7 @@ func (r *streamReader) add(e *StreamEntry) {
 	h := mix(r.key, streamPartEntry, e.ID.MS, e.ID.Seq)
 	e.Each(func(field, value []byte) { h = r.extend(r.extend(h, field), value) })
 	*r.sum += h
+	r.expectElements(-1)
 }
 
 func (r *streamReader) read(limit int) (more bool) {

@@ -4,6 +4,8 @@ import (
 	"errors"
 	"math"
 
+	"github.com/cespare/xxhash/v2"
+
 	"github.com/redoubtdb/redoubt/internal/slot"
 )
 
@@ -88,21 +90,23 @@ func (c *Checksum) yields(b *box) bool {
 }
 
 // Tallier is BeginTally for keys that are never in memory together.
-type Tallier struct{ c Checksum }
+type Tallier struct {
+	c Checksum
+	// The value whose pieces are being added.
+	value valueSum
+	text  *xxhash.Digest
+}
 
 // NewTallier adds the libraries and index definitions of state to a Tally.
 func NewTallier(state *Keyspace, tally Tally) *Tallier {
-	t := &Tallier{Checksum{tally: tally}}
+	t := &Tallier{c: Checksum{tally: tally}}
 	t.c.addDefinitions(state)
 	t.finish()
 	return t
 }
 
 // Add adds a key of a database. It keeps no reference to it.
-func (t *Tallier) Add(db int, ref Ref) {
-	t.c.addKey(db, ref.h)
-	t.finish()
-}
+func (t *Tallier) Add(db int, ref Ref) { t.AddPiece(db, Piece{Ref: ref}) }
 
 func (t *Tallier) finish() {
 	t.c.work = 0

@@ -69,8 +69,10 @@ func (b *box) finishReading() {
 	}
 }
 
-// addKey adds a key. It adds a compact value at once, and attaches a reader to any other.
-func (c *Checksum) addKey(db int, h *header) {
+func (c *Checksum) addKey(db int, h *header) { c.addName(db, h).addValue(h) }
+
+// addName adds all of a key but its value.
+func (c *Checksum) addName(db int, h *header) valueSum {
 	v := valueSum{c: c, sum: &c.sum}
 	if c.tally != nil {
 		v.sum = c.tally(db, h.keyBytes())
@@ -80,6 +82,12 @@ func (c *Checksum) addKey(db int, h *header) {
 	}
 	v.key = v.extend(mix(uint64(db), uint64(h.typ()), uint64(h.expireAt())), h.keyBytes())
 	*v.sum += v.key
+	return v
+}
+
+// addValue adds a compact value at once, and attaches a reader to any other.
+func (v valueSum) addValue(h *header) {
+	c := v.c
 	switch o := (Ref{h: h}).Object().(type) {
 	case nil:
 		v.addMember(h.str())
@@ -87,19 +95,19 @@ func (c *Checksum) addKey(db int, h *header) {
 		if o.fields == nil {
 			o.EachWithExpiry(v.addField)
 		} else {
-			c.attach(&o.box, &tableReader{valueSum: v, typ: TypeHash, table: &o.fields.table, seed: o.fields.cfg.HashSeed})
+			c.attach(&o.box, newTableReader(v, TypeHash, &o.fields.table, o.fields.cfg.HashSeed))
 		}
 	case *Set:
 		if o.members == nil {
 			o.Each(v.addMember)
 		} else {
-			c.attach(&o.box, &tableReader{valueSum: v, typ: TypeSet, table: &o.members.table, seed: o.members.cfg.HashSeed})
+			c.attach(&o.box, newTableReader(v, TypeSet, &o.members.table, o.members.cfg.HashSeed))
 		}
 	case *ZSet:
 		if o.large == nil {
 			o.Each(v.addScored)
 		} else {
-			c.attach(&o.box, &tableReader{valueSum: v, typ: TypeZSet, table: &o.large.table, seed: o.large.cfg.HashSeed})
+			c.attach(&o.box, newTableReader(v, TypeZSet, &o.large.table, o.large.cfg.HashSeed))
 		}
 	case *List:
 		c.attach(&o.box, &listReader{valueSum: v, list: o, unread: o.Len()})
@@ -111,6 +119,10 @@ func (c *Checksum) addKey(db int, h *header) {
 		panic("keyspace: no checksum for a " + h.typ().String())
 	}
 }
+
+// expectElements adds the length that a value claims, and its reader subtracts 1 for each element. That leaves the
+// checksum as it is, unless the length is wrong.
+func (v valueSum) expectElements(n int) { *v.sum += uint64(n) * (v.key | 1) }
 
 // The next three return true so that they can be passed to iterators.
 
@@ -139,7 +151,13 @@ type tableReader struct {
 	early  *earlyCells // members after the cursor that were added, or found absent, out of turn
 }
 
+func newTableReader(v valueSum, typ Type, t *table, seed *HashSeed) *tableReader {
+	v.expectElements(t.count)
+	return &tableReader{valueSum: v, typ: typ, table: t, seed: seed}
+}
+
 func (r *tableReader) add(h *header) {
+	r.expectElements(-1)
 	switch r.typ {
 	case TypeHash:
 		r.addField(h.keyBytes(), h.str(), h.expireAt())
@@ -231,7 +249,9 @@ func (r *listReader) readFront(n, limit int) {
 }
 
 func (r *listReader) read(limit int) bool {
-	r.readFront(r.unread, limit)
+	// Finding the place takes time for each node. Steps of a fixed size would therefore make the whole quadratic.
+	const workPerNode = 4
+	r.readFront(r.unread, max(limit, r.c.work+workPerNode*r.list.nodes()))
 	return r.unread > 0
 }
 

@@ -132,10 +132,14 @@ func (d *digester) library(name, code string) [digestSize]byte {
 }
 
 func (d *digester) sum(db int, h *header, value []byte) [digestSize]byte {
+	return d.finish(d.head(db, h), h.keyBytes(), value)
+}
+
+// head is what precedes a key's name and value.
+func (d *digester) head(db int, h *header) []byte {
 	b := binary.LittleEndian.AppendUint32(d.buf[:0], uint32(db))
 	b = append(b, byte(h.typ()))
-	b = binary.LittleEndian.AppendUint64(b, uint64(h.expireAt()))
-	return d.finish(b, h.keyBytes(), value)
+	return binary.LittleEndian.AppendUint64(b, uint64(h.expireAt()))
 }
 
 // addPair adds the digest of two strings to s, an element of an unordered value. After the last

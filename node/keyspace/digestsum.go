@@ -21,17 +21,13 @@ func (d Digest) Minus(part Digest) Digest {
 
 // Digester computes the Digest of keys that are never in memory together. The zero value has no keys.
 type Digester struct {
-	d   *digester
-	sum sum
+	d        *digester
+	sum      sum
+	elements sum // of the pieces of an incomplete value
 }
 
 // Add adds a key of a database. It keeps no reference to it.
-func (g *Digester) Add(db int, ref Ref) {
-	if g.d == nil {
-		g.d = newDigester()
-	}
-	g.sum.add(g.d.record(db, ref.h))
-}
+func (g *Digester) Add(db int, ref Ref) { g.AddPiece(db, Piece{Ref: ref}) }
 
 // Digest is that of the keys so far.
 func (g *Digester) Digest() Digest { return g.sum.digest() }

@@ -177,4 +177,5 @@
 // against adversaries. Keyspace.RedisDigest and DB.KeyRedisDigest are
 // redis-server's DEBUG DIGEST and DEBUG DIGEST-VALUE. All three need data that does not change. A Checksum does not,
 // and therefore every method that changes a value announces the change first (checksum_values.go).
+// A structure that repeats or indexes data is in no digest, and needs an invariant in Audit instead.
 package keyspace

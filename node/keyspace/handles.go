@@ -248,7 +248,7 @@ func (b *box) leaveWorkspace() {
 		o.packed = owned(o.packed)
 	case *List:
 		for i := range o.nodes() {
-			nd := o.node(i)
+			nd := o.stored(i)
 			o.set(nd, owned(nd.b), nd.n)
 		}
 	}

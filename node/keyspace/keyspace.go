@@ -114,6 +114,8 @@ type Config struct {
 	// Object that is or was in a database is valid only until the next Reclaim (but see Ref.Keep), and only
 	// Lookup and the ForWrite methods return one that may be changed. It is fixed once the Keyspace has data.
 	InlineCollections bool
+	// Pager, unless nil, keeps most of each large list and stream. It is fixed once the Keyspace has data.
+	Pager Pager
 
 	defaulted bool // a limit of zero was set on purpose
 }

@@ -37,6 +37,9 @@ func newList(home *account) *List {
 
 // reckon brings the accounts up to date with the list's size.
 func (l *List) reckon() {
+	if l.quick != nil && l.home.cfg.Pager != nil {
+		l.pageOut()
+	}
 	size := int64(allocSize(int(unsafe.Sizeof(*l)))+allocSize(len(l.key))) + l.blobs
 	if q := l.quick; q != nil {
 		size += int64(allocSize(int(unsafe.Sizeof(*q)))) + q.memory()
@@ -70,6 +73,15 @@ func (l *List) nodes() int {
 }
 
 func (l *List) node(i int) *listNode {
+	nd := l.stored(i)
+	if nd.paged {
+		l.pageIn(nd)
+	}
+	return nd
+}
+
+// stored is node without loading its elements from a Pager.
+func (l *List) stored(i int) *listNode {
 	if l.quick != nil {
 		return l.quick.at(i)
 	}
@@ -288,7 +300,7 @@ func (l *List) Remove(count int, element []byte) int {
 	case count < 0:
 		found := 0
 		for i := range l.nodes() {
-			found += l.node(i).count(entry)
+			found += l.visit(i).count(entry)
 		}
 		left = -count
 		if left < 0 { // of the smallest int there is no positive one
@@ -298,7 +310,7 @@ func (l *List) Remove(count int, element []byte) int {
 	}
 	removed := 0
 	for i := 0; i < l.nodes() && left > 0; {
-		nd := l.node(i)
+		nd := l.visit(i)
 		n := l.removeFrom(nd, entry, &skip, left)
 		removed += n
 		left -= n
@@ -351,13 +363,14 @@ func (l *List) clone(home *account) Object {
 		c.quick = &quicklist{}
 	}
 	for i := range l.nodes() {
-		nd := l.node(i)
+		nd := l.stored(i)
 		to := &c.one
 		if c.quick != nil {
 			to = c.newNode(i)
 		}
 		b := nd.b
-		if to.plain = nd.plain; !nd.plain {
+		to.paged, to.page = nd.paged, nd.page
+		if to.plain = nd.plain; !nd.plain && !nd.paged {
 			b = large.Clone(b, allocSize(len(b)))
 		}
 		c.set(to, b, nd.n)

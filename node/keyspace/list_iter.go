@@ -19,7 +19,7 @@ func (l *List) locate(i int) listPos {
 				i -= n
 				continue
 			}
-			return listPos{at, q.at(at).offset(i)}
+			return listPos{at, l.node(at).offset(i)}
 		}
 	}
 	i = q.count - 1 - i // counted from the end
@@ -28,7 +28,7 @@ func (l *List) locate(i int) listPos {
 			i -= n
 			continue
 		}
-		return listPos{at, q.at(at).offset(q.at(at).n - 1 - i)}
+		return listPos{at, l.node(at).offset(q.at(at).n - 1 - i)}
 	}
 }
 
@@ -36,7 +36,7 @@ func (l *List) locate(i int) listPos {
 func (l *List) find(element []byte) (listPos, bool) {
 	entry := seek(element)
 	for i := range l.nodes() {
-		nd := l.node(i)
+		nd := l.visit(i)
 		if at, _, found := nd.find(0, entry, nd.n); found {
 			return listPos{i, at}, true
 		}
@@ -82,7 +82,7 @@ func (it *ListIter) Next() ([]byte, bool) {
 // Large is the element that Next has just returned if it is a large one, else nil. It never aliases the
 // iterator, which can stay on the stack of who keeps it.
 func (it *ListIter) Large() []byte {
-	if nd := it.l.node(it.pos.node); nd.plain {
+	if nd := it.l.stored(it.pos.node); nd.plain {
 		return nd.b[:len(nd.b):len(nd.b)]
 	}
 	return nil
@@ -92,7 +92,7 @@ func (it *ListIter) Large() []byte {
 func (it *ListIter) step() (_ *listNode, at int, ok bool) {
 	if it.forward {
 		for ; it.pos.node < it.l.nodes(); it.pos = (listPos{it.pos.node + 1, 0}) {
-			if nd := it.l.node(it.pos.node); it.pos.at < len(nd.b) {
+			if nd := it.l.stored(it.pos.node); it.pos.at < len(nd.b) || nd.paged && it.pos.at < len(it.l.visit(it.pos.node).b) {
 				at := it.pos.at
 				it.pos.at = nd.next(at)
 				return nd, at, true
@@ -107,7 +107,7 @@ func (it *ListIter) step() (_ *listNode, at int, ok bool) {
 			return nd, it.pos.at, true
 		}
 		if it.pos.node--; it.pos.node >= 0 {
-			it.pos.at = len(it.l.node(it.pos.node).b)
+			it.pos.at = len(it.l.visit(it.pos.node).b)
 		}
 	}
 	return nil, 0, false
@@ -134,7 +134,7 @@ func (l *List) Search(element []byte, forward bool, most int, fn func(i int) boo
 
 func (l *List) searchForward(entry sought, most int, fn func(i int) bool) {
 	for i, pos := 0, (listPos{}); i < most; {
-		at, passed, found := l.node(pos.node).find(pos.at, entry, most-i)
+		at, passed, found := l.visit(pos.node).find(pos.at, entry, most-i)
 		switch i += passed; {
 		case !found:
 			pos = listPos{node: pos.node + 1}
@@ -160,7 +160,7 @@ func (l *List) EachNode(fn func(entries []byte, n int) bool) {
 // EachRun is EachNode that copies nothing: a large element is a run by itself, and comes plain, as it is.
 func (l *List) EachRun(fn func(b []byte, n int, plain bool) bool) {
 	for i := range l.nodes() {
-		nd := l.node(i)
+		nd := l.visit(i)
 		if nd.n > 0 && !fn(nd.b[:len(nd.b):len(nd.b)], nd.n, nd.plain) {
 			return
 		}

@@ -14,6 +14,8 @@ type listNode struct {
 	b     []byte
 	n     int
 	plain bool
+	paged bool   // b is in a Pager
+	page  uint32 // that b was last stored as; 0: none
 }
 
 // next is the offset behind the element at an offset.

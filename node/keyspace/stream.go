@@ -25,7 +25,8 @@ type Stream struct {
 	groups    ordered[[]byte, *StreamGroup]
 	producers *streamProducers // nil until they are used
 
-	parts int64 // bytes of everything below this struct
+	parts   int64 // bytes of everything below this struct
+	unpaged int64 // parts after the last pageOut
 }
 
 // Errors of Stream.Add.
@@ -44,6 +45,7 @@ func newStream(home *account) *Stream {
 
 // reckon brings the accounts up to date with the stream's size.
 func (s *Stream) reckon() {
+	s.pageOut()
 	s.settle(int64(allocSize(int(unsafe.Sizeof(*s)))+allocSize(len(s.key))) + s.parts)
 }
 
@@ -117,6 +119,7 @@ func (s *Stream) AddPacked(id StreamID, args [][]byte, packed *PackedEntry) erro
 	u := s.willChange()
 	master, block, ok := s.blocks.last()
 	if ok {
+		s.openBlock(block)
 		s.blockWillChange(master, *block)
 	}
 	if ok && s.full(*block, size) {

@@ -14,7 +14,7 @@ var ErrStreamBlock = errors.New("keyspace: bad stream block")
 // EachBlock calls fn with every block's ID and listpack, in order until it returns
 // false. An RDB file has them as they are.
 func (s *Stream) EachBlock(fn func(id StreamID, listpack []byte) bool) {
-	s.blocks.each(func(id StreamID, b *streamBlock) bool { return fn(id, *b) })
+	s.blocks.each(func(id StreamID, b *streamBlock) bool { return fn(id, s.readBlock(b)) })
 }
 
 // AddBlock appends a block that comes from outside, and moves LastID on to its

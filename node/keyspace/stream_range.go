@@ -14,7 +14,7 @@ func (s *Stream) Range(from, to StreamID, fn func(e *StreamEntry) bool) {
 		if to.Less(master) {
 			return false
 		}
-		r := b.reader(master)
+		r := s.readBlock(b).reader(master)
 		r.each(func(e *StreamEntry) bool {
 			switch {
 			case e.deleted: // may be out of order, see markDeleted
@@ -33,7 +33,7 @@ func (s *Stream) Range(from, to StreamID, fn func(e *StreamEntry) bool) {
 func (s *Stream) RangeDown(to, from StreamID, fn func(e *StreamEntry) bool) {
 	more := true
 	s.blocks.downFrom(to, func(master StreamID, b *streamBlock) bool {
-		r := b.reader(master)
+		r := s.readBlock(b).reader(master)
 		r.down(func(e *StreamEntry) bool {
 			switch {
 			case e.deleted:

@@ -53,6 +53,7 @@ func (s *Stream) TrimAcked(t StreamTrim, allBlocks bool) (removed int64, gaps bo
 func (s *Stream) trimEach(t StreamTrim, last StreamID, allBlocks bool, goes func(StreamID) bool) (removed int64) {
 	var emptied []StreamID
 	s.blocks.each(func(master StreamID, block *streamBlock) bool {
+		s.openBlock(block)
 		live, _ := block.counts()
 		if last.Less(master) || !t.ByID && s.length <= t.MaxLen || t.Limit > 0 && removed+live > t.Limit {
 			return false

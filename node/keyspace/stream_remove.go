@@ -12,6 +12,7 @@ func (s *Stream) Delete(id StreamID) bool {
 	if block == nil {
 		return false
 	}
+	s.openBlock(block)
 	start := -1
 	r := block.reader(master)
 	r.each(func(e *StreamEntry) bool {
@@ -77,6 +78,7 @@ func (s *Stream) Trim(t StreamTrim) (removed int64) {
 		if !ok || !t.ByID && s.length <= t.MaxLen {
 			break
 		}
+		s.openBlock(block)
 		live, _ := block.counts()
 		if t.Limit > 0 && removed+live > t.Limit {
 			break
