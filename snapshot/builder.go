@@ -166,10 +166,13 @@ func (b builder) merge(ctx context.Context, st *replay, base *candidate, o order
 	}
 	m := merge.New(merge.Options{
 		State: st.ks, Table: table(), Dir: spoolsIn(ctx, b.dir), Budget: b.repo.o.MergeMemory, Base: described, Slots: o.slots,
-		Progress: b.meter.steps, Skip: o.skip, HasMemory: b.repo.memoryGuard(o.Shard),
+		Progress: b.meter.steps, Skip: o.skip, HasMemory: b.repo.memoryGuard(o.Shard), Bound: b.repo.bound(b.meter),
 	})
 	defer m.Close()
 	if o.Head != nil {
+		if err := b.repo.reserveForLog(st.pos.Seq); err != nil {
+			return err
+		}
 		b.meter.phase(Progress{Phase: PhaseReplay, Shard: o.Shard, TotalEntries: seqRange(st.pos, o.target.upTo)})
 		st.apply = func(unit []wal.Effect) error { return m.Log(st.pos.Seq+1, unit) }
 		st.applied = func(*wal.Entry) { b.meter.entry() }
@@ -215,16 +218,16 @@ func (b builder) inspect(ctx context.Context, c candidate) error {
 	state := keyspace.New(b.repo.o.Keyspace)
 	defer state.Close()
 	return Base{b.repo, c}.open(ctx, b.meter, func(content io.Reader, want *Shard) error {
-		_, err := inspectFile(content, want, state, spoolsIn(ctx, b.dir))
+		_, err := inspectFile(content, want, state, spoolsIn(ctx, b.dir), b.repo.bound(b.meter))
 		return err
 	})
 }
 
 // inspectFile is loadFile that keeps no keys, and counts them.
-func inspectFile(content io.Reader, want *Shard, state *keyspace.Keyspace, dir *spool.Dir) (merge.Count, error) {
+func inspectFile(content io.Reader, want *Shard, state *keyspace.Keyspace, dir *spool.Dir, bound *merge.Bound) (merge.Count, error) {
 	var keys *merge.Summary
 	err := streamFile(content, want, state, func(file *rdb.Reader) (err error) {
-		keys, err = merge.Inspect(file, want.Keys, dir)
+		keys, err = merge.Inspect(file, want.Keys, dir, bound)
 		return err
 	})
 	if err != nil {

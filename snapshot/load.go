@@ -39,6 +39,8 @@ type Loaded struct {
 	EntryTime time.Time
 	// ReplayTime is how long the entries after Snapshot took to execute, without the time to fetch them.
 	ReplayTime time.Duration
+	// LargestEntry is the size of the largest payload among them.
+	LargestEntry int
 	// Refused are the snapshots that were passed over, as damaged or unreadable, before Snapshot.
 	Refused []error
 	// Ending is the last entry after Snapshot that has ended the log for a switchover, or nil.
@@ -88,7 +90,7 @@ func (r *Repo) load(ctx context.Context, shard int, o LoadOptions) (*Loaded, err
 		return nil, fmt.Errorf("load shard %d from %s: %w", shard, st.from, errors.Join(append([]error{err}, refused...)...))
 	}
 	p.end()
-	l := &Loaded{Keyspace: st.ks, Position: st.pos, Level: st.level, EntryTime: entryTime(st.entryTime), ReplayTime: st.took, Refused: refused, Ending: st.ending}
+	l := &Loaded{Keyspace: st.ks, Position: st.pos, Level: st.level, EntryTime: entryTime(st.entryTime), ReplayTime: st.took, LargestEntry: st.largest, Refused: refused, Ending: st.ending}
 	if from != nil {
 		l.Snapshot = from.manifest
 	}

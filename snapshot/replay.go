@@ -30,6 +30,7 @@ type replay struct {
 	reader    *keyring.Reader    // of the entries so far
 	applied   func(e *wal.Entry) // told of every entry
 	took      time.Duration      // to execute them
+	largest   int                // payload among them
 	ending    *wal.Entry         // the last one of wal.KindLogEnded
 
 	short     bool   // broken.ShortSnapshot: the last effects are left out
@@ -81,6 +82,7 @@ func (r *replay) entry(e *wal.Entry) error {
 			return fmt.Errorf("apply entry %d: %w", e.Seq, err)
 		}
 		r.took += time.Since(began)
+		r.largest = max(r.largest, len(payload))
 	case wal.KindEpochOpened:
 	case wal.KindLogEnded:
 		r.ending = e

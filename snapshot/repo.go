@@ -48,6 +48,11 @@ type Options struct {
 	// MergeMemory bounds the bytes of keys and values that are in memory while a snapshot is built, in addition
 	// to the largest value; default 64 MiB. A merge takes more, if that is free, where it would otherwise repeat much work.
 	MergeMemory int64
+	// HasRoom, unless nil, keeps the largest value out of memory too, while data is built or checked. It reports whether so many
+	// bytes may be allocated for something that cannot be divided. A refusal fails the work.
+	HasRoom func(bytes int64) bool
+	// LargestEntry, which HasRoom needs, is the size of the log's largest entry after a seq.
+	LargestEntry func(after uint64) int64
 	// Sparing has no effect: every file is checked one key at a time.
 	Sparing bool
 	// Version of the program, noted in what it writes.

@@ -30,8 +30,10 @@ func (r Reader) Tally(ctx context.Context, o TallyOptions) (at wal.Position, fro
 		const keysPerReport = 64
 		tallier, keys, total := keyspace.NewTallier(st.ks, o.Begin()), 0, st.keys.Total().Keys
 		b.meter.phase(Progress{Phase: PhaseCheck, Shard: r.Source.Shard})
-		return st.keys.Consume(func(db int, ref keyspace.Ref) error {
-			tallier.Add(db, ref)
+		return st.keys.ConsumePieces(func(db int, p keyspace.Piece) error {
+			if tallier.AddPiece(db, p); !p.Last() {
+				return ctx.Err()
+			}
 			if keys++; keys%keysPerReport == 0 {
 				b.meter.steps(keys, total)
 			}

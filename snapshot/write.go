@@ -125,7 +125,7 @@ func (r *Repo) checkFile(ctx context.Context, file *scratch, s *Shard, p *meter)
 	ks := keyspace.New(r.o.Keyspace)
 	defer ks.Close()
 	p.phase(Progress{Phase: PhaseCheck, Shard: s.Shard, TotalBytes: s.RDB.Size})
-	found, err := inspectFile(watched{ctx: ctx, r: file.content(f), p: p}, s, ks, spoolsIn(ctx, filepath.Dir(file.path)))
+	found, err := inspectFile(watched{ctx: ctx, r: file.content(f), p: p}, s, ks, spoolsIn(ctx, filepath.Dir(file.path)), r.bound(p))
 	s.HasJSON = found.Documents > 0
 	if err != nil && isDamage(err) {
 		return fmt.Errorf("%w: shard %d: %w", ErrNotRestorable, s.Shard, err)

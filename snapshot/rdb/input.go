@@ -34,6 +34,9 @@ type input struct {
 	tap    io.Writer // gets a copy of what is read, unless nil
 	tapErr error
 
+	reserver   func(bytes int64) error // Limits.Reserve, or nil
+	unreserved uint64
+
 	scratch []byte // backs strings that do not fit buf
 	unpack  []byte // backs decompressed strings
 }
@@ -153,6 +156,9 @@ func (in *input) next(n uint64) ([]byte, error) {
 // large reads a string that does not fit buf. Where the size of the file is
 // not known, memory grows only as bytes arrive.
 func (in *input) large(n uint64) ([]byte, error) {
+	if err := in.reserve(stringCopies * n); err != nil {
+		return nil, err
+	}
 	b := grow(in.scratch[:0], n, in.size >= 0)
 	in.sum()
 	for uint64(len(b)) < n {

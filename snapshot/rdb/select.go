@@ -50,7 +50,7 @@ func (d *decoder) skipValue(typ byte) error {
 func (d *decoder) streamWithoutBlocks(typ byte) error {
 	file := d.in
 	defer func() { d.in = file }()
-	d.in = &input{r: io.MultiReader(bytes.NewReader([]byte{0}), bytewise{file}), buf: make([]byte, 256), size: -1}
+	d.in = &input{r: io.MultiReader(bytes.NewReader([]byte{0}), bytewise{file}), buf: make([]byte, 256), size: -1, reserver: file.reserver}
 	return d.value(typ)
 }
 

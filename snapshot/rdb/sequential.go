@@ -15,6 +15,7 @@ import (
 type Reader struct {
 	d       *decoder
 	section bool // there is neither a header nor a checksum
+	piece   int  // Limits.Piece; 0: values are not divided
 }
 
 // NewReader reads a file. Its size is negative if unknown.
@@ -30,31 +31,14 @@ func (r *Reader) Info() *Info { return &r.d.info }
 // Select loads the keys that want accepts, and calls loaded after each. The values of other keys are
 // skipped without being held in memory, except for the consumer groups of one stream at a time.
 func (r *Reader) Select(want func(db int, key []byte) bool, loaded func() error) error {
-	d := r.d
-	return r.read(func() {}, func(typ byte) error {
-		if !want(d.number, d.key) {
-			return d.skipValue(typ)
-		}
-		if err := d.value(typ); err != nil {
-			return err
-		}
-		if err := take(d.out, false); err != nil {
-			return err
-		}
-		d.ks.Reclaim()
-		return loaded()
-	})
+	r.piece = 0
+	return r.LoadPieces(want, nil, loaded)
 }
 
 // Walk decodes each key for fn, which must not keep it. It does not notice a key that is there twice.
 func (r *Reader) Walk(fn func(db int, ref keyspace.Ref) error) error {
-	d := r.d
-	return r.read(func() {}, func(typ byte) error {
-		if err := d.value(typ); err != nil {
-			return err
-		}
-		return fn(d.number, d.out.Last())
-	})
+	r.piece = 0
+	return r.WalkPieces(func(db int, p keyspace.Piece) error { return fn(db, p.Ref) })
 }
 
 // Record is what is known of a key without decoding its value.

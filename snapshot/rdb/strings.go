@@ -91,6 +91,9 @@ func (in *input) lzf(limit uint64) ([]byte, error) {
 	}
 	out := in.unpack[:0]
 	if uint64(cap(out)) < size {
+		if err := in.reserve(stringCopies * size); err != nil {
+			return nil, err
+		}
 		out = make([]byte, size)
 	}
 	out = out[:size]

@@ -128,6 +128,10 @@ func (e *encoder) hash(key []byte, ref keyspace.Ref) {
 	}
 	e.key(typeHash, key)
 	e.out.length(uint64(h.Len()))
+	e.fields(h)
+}
+
+func (e *encoder) fields(h *keyspace.Hash) {
 	h.Each(func(field, value []byte) bool {
 		e.out.stored(field)
 		e.out.stored(value)

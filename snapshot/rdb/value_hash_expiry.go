@@ -187,6 +187,10 @@ func (e *encoder) expiringHash(key []byte, h *keyspace.Hash) {
 	e.key(typeHashExpiring, key)
 	e.out.uint64(uint64(earliest))
 	e.out.length(uint64(h.Len()))
+	e.expiringFields(h, earliest)
+}
+
+func (e *encoder) expiringFields(h *keyspace.Hash, earliest int64) {
 	h.EachWithExpiry(func(field, value []byte, at int64) bool {
 		if at == keyspace.NoExpire {
 			e.out.length(0)

@@ -100,6 +100,10 @@ func (e *encoder) set(key []byte, ref keyspace.Ref) {
 	}
 	e.key(typeSet, key)
 	e.out.length(uint64(s.Len()))
+	e.members(s)
+}
+
+func (e *encoder) members(s *keyspace.Set) {
 	s.Each(func(member []byte) bool {
 		e.out.stored(member)
 		return e.out.err == nil

@@ -178,6 +178,9 @@ func (d *decoder) streamGroup(s *keyspace.Stream, typ byte) error {
 
 func (d *decoder) streamPending() (map[keyspace.StreamID]delivery, error) {
 	n, err := d.in.count(streamIDSize + 9)
+	if err == nil {
+		err = d.in.reserve(n * pendingMemory)
+	}
 	if err != nil {
 		return nil, err
 	}

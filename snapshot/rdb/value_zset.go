@@ -174,6 +174,10 @@ func (e *encoder) zset(key []byte, ref keyspace.Ref) {
 	}
 	e.key(typeZSet2, key)
 	e.out.length(uint64(z.Len()))
+	e.scoredMembers(z)
+}
+
+func (e *encoder) scoredMembers(z *keyspace.ZSet) {
 	z.RangeBack(0, z.Len(), func(member []byte, score float64) bool {
 		e.out.stored(member)
 		e.out.uint64(math.Float64bits(score))

@@ -21,6 +21,19 @@
 // hashes and the keys that those depend on (package logslice). A refusal never fails the merge: a value, with those
 // that it was computed from, may still exceed the budget.
 //
+// # Large values
+//
+// Without a [Bound], each value is loaded whole. A merge inside a node has no memory for that, so with one:
+//
+//   - Lists and streams keep their nodes and blocks on disk (keyspace.Pager), and every effect works on them as usual.
+//   - Hashes, sets, sorted sets and strings are accessed at random, so paging would cost a disk access for each element.
+//     Their effects are deferred instead: spooled, partitioned by member or offset, and replayed one part at a time.
+//     They are decoded, digested and encoded in pieces (keyspace.Piece).
+//
+// A value then takes a few pieces and a few percent of its size. What remains whole is one element, a JSON document, a
+// stream's consumer groups, and a value on which an effect cannot be deferred, such as ZUNIONSTORE. The merge asks for
+// that memory first, and fails with [ErrNoRoom] rather than take more.
+//
 // # Verification
 //
 // A digest is a sum over keys. The result's digest is that of the base's manifest, minus the touched keys as they were,

@@ -37,22 +37,29 @@ func encodeRecord(r record, tag uint64, global bool, seq uint64, f wal.Effect) r
 	return r
 }
 
+// decode reuses the memory of args.
+func (r record) decode(args [][]byte) (seq, db uint64, _ [][]byte) {
+	rest := r[recordHeader:]
+	next := func() uint64 {
+		v, n := binary.Uvarint(rest)
+		rest = rest[n:]
+		return v
+	}
+	seq, db = next(), next()
+	for args = args[:0]; len(rest) > 0; {
+		n := next()
+		args, rest = append(args, rest[:n:n]), rest[n:]
+	}
+	return seq, db, args
+}
+
 // decoding adapts fn to records, and adds the entry to its errors. The effect is valid during the call.
 func (m *Merge) decoding(fn func(record, wal.Effect) error) func(record) error {
 	var args [][]byte
 	return func(r record) error {
 		m.work += int64(len(r))
-		rest := r[recordHeader:]
-		next := func() uint64 {
-			v, n := binary.Uvarint(rest)
-			rest = rest[n:]
-			return v
-		}
-		seq, db := next(), next()
-		for args = args[:0]; len(rest) > 0; {
-			n := next()
-			args, rest = append(args, rest[:n:n]), rest[n:]
-		}
+		var seq, db uint64
+		seq, db, args = r.decode(args)
 		if err := fn(r, wal.Effect{DB: int(db), Args: args}); m.o.Skip != nil && errors.Is(err, command.ErrBadEffect) {
 			m.o.Skip(seq, err)
 		} else if err != nil {

@@ -17,12 +17,20 @@ const InspectInMemory = 1 << 19
 
 // Inspect decodes a file that is expected to have a number of keys, and describes them. It finds what rdb.Load
 // would, including a key that is there twice, but holds one value at a time. It spools 16 bytes per key.
-func Inspect(file *rdb.Reader, keys int, dir *spool.Dir) (*Summary, error) {
+func Inspect(file *rdb.Reader, keys int, dir *spool.Dir, b *Bound) (*Summary, error) {
 	found, names := new(Summary), newFingerprints(keys, dir)
 	defer names.close()
-	err := file.Walk(func(db int, ref keyspace.Ref) error {
-		found.add(db, ref)
-		return names.add(db, ref.Key())
+	members := new(fingerprints) // of the value that comes in pieces
+	defer func() { members.close() }()
+	err := found.read(file, b, dir, func(db int, p keyspace.Piece) error {
+		if p.Offset == 0 {
+			if err := names.add(db, p.Key()); err != nil || p.Total == 0 {
+				return err
+			}
+			members.close()
+			members = newFingerprints(p.Total, dir)
+		}
+		return members.addMembers(p)
 	})
 	if err != nil {
 		return nil, err
@@ -61,6 +69,26 @@ func (f *fingerprints) add(db int, key []byte) error {
 	return err
 }
 
+// addMembers adds those of a piece, and checks them after the last one.
+func (f *fingerprints) addMembers(p keyspace.Piece) (err error) {
+	add := func(member []byte) bool {
+		err = f.add(0, member)
+		return err == nil
+	}
+	switch o := p.Object().(type) {
+	case *keyspace.Set:
+		o.Each(add)
+	case *keyspace.ZSet:
+		o.Each(func(member []byte, _ float64) bool { return add(member) })
+	case *keyspace.Hash:
+		o.Each(func(field, _ []byte) bool { return add(field) })
+	}
+	if err != nil || !p.Last() {
+		return err
+	}
+	return f.checkUnique()
+}
+
 func (f *fingerprints) checkUnique() error {
 	if f.parts == nil {
 		return f.checkBuffer()
@@ -87,7 +115,7 @@ func (f *fingerprints) checkBuffer() error {
 		place := binary.LittleEndian.Uint64(at(i)[:]) & mask
 		for ; f.table[place] != 0; place = (place + 1) & mask {
 			if *at(f.table[place] - 1) == *at(i) {
-				return fmt.Errorf("%w: a key is in the file twice", rdb.ErrCorrupt)
+				return fmt.Errorf("%w: a key or one of its members is in the file twice", rdb.ErrCorrupt)
 			}
 		}
 		f.table[place] = i + 1

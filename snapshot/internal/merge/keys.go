@@ -17,6 +17,8 @@ var ErrMismatch = errors.New("the keys do not match their description")
 // Keys is a set of keys with their values, kept on disk as RDB records. The zero value is empty, and can only be read.
 type Keys struct {
 	Summary
+	dir     *spool.Dir
+	bound   *Bound // of Verify and ConsumePieces
 	records *spool.Spool
 	runs    []run
 	encoder *rdb.RecordWriter
@@ -29,7 +31,7 @@ type run struct {
 }
 
 // NewKeys returns an empty set, which the caller closes.
-func NewKeys(dir *spool.Dir) *Keys { return &Keys{records: dir.New()} }
+func NewKeys(dir *spool.Dir) *Keys { return &Keys{dir: dir, records: dir.New()} }
 
 // Close deletes the records. It is idempotent.
 func (k *Keys) Close() {
@@ -39,13 +41,15 @@ func (k *Keys) Close() {
 }
 
 // Add adds a key that is not in the set. Keys should come grouped by database.
-func (k *Keys) Add(db int, ref keyspace.Ref) error {
+func (k *Keys) Add(db int, ref keyspace.Ref) error { return k.addPiece(db, keyspace.Piece{Ref: ref}) }
+
+func (k *Keys) addPiece(db int, p keyspace.Piece) error {
 	if k.encoder == nil {
 		k.encoder = rdb.NewRecordWriter(k.records)
 	}
 	k.enter(db)
-	k.add(db, ref)
-	return k.encoder.Write(ref)
+	k.add(db, p)
+	return k.encoder.WritePiece(p)
 }
 
 // accept counts a record, and returns where to copy it. The digest does not include it.
@@ -89,20 +93,15 @@ func (k *Keys) sections(from io.ReaderAt) []rdb.Section {
 
 // Load adds all keys to ks.
 func (k *Keys) Load(ks *keyspace.Keyspace) error {
-	return k.load(ks, everyKey, func() error { return nil })
-}
-
-func everyKey(int, []byte) bool { return true }
-
-// load is rdb.Reader.Select.
-func (k *Keys) load(ks *keyspace.Keyspace, want func(db int, key []byte) bool, loaded func() error) error {
 	for _, s := range k.sections(k.records) {
-		if err := s.Reader(ks).Select(want, loaded); err != nil {
+		if err := s.Reader(ks).Select(everyKey, func() error { return nil }); err != nil {
 			return err
 		}
 	}
 	return nil
 }
+
+func everyKey(int, []byte) bool { return true }
 
 // readSections calls read for each section, with a Reader that is not for loading.
 func readSections(sections []rdb.Section, read func(*rdb.Reader) error) error {
@@ -117,29 +116,35 @@ func readSections(sections []rdb.Section, read func(*rdb.Reader) error) error {
 }
 
 // summarize decodes each key for fn, and describes them all.
-func summarize(sections []rdb.Section, fn func(db int, ref keyspace.Ref) error) (*Summary, error) {
+func (k *Keys) summarize(b *Bound, sections []rdb.Section, fn func(db int, p keyspace.Piece) error) (*Summary, error) {
 	found := new(Summary)
-	return found, readSections(sections, func(r *rdb.Reader) error {
-		return r.Walk(func(db int, ref keyspace.Ref) error {
-			found.add(db, ref)
-			return fn(db, ref)
-		})
-	})
+	return found, readSections(sections, func(r *rdb.Reader) error { return found.read(r, b, k.dir, fn) })
 }
 
-func ignoreKey(int, keyspace.Ref) error { return nil }
+func ignoreKey(int, keyspace.Piece) error { return nil }
+
+// wholeKeys adapts fn to a reading without a Bound.
+func wholeKeys(fn func(db int, ref keyspace.Ref) error) func(int, keyspace.Piece) error {
+	return func(db int, p keyspace.Piece) error { return fn(db, p.Ref) }
+}
 
 // Verify decodes all keys, and compares them with the Summary. Error: ErrMismatch.
-func (k *Keys) Verify() error { return k.verify(k.sections(k.records), ignoreKey) }
+func (k *Keys) Verify() error { return k.verify(k.bound, k.sections(k.records), ignoreKey) }
 
 // Consume is Verify that also gives each key to fn, and closes the set.
 func (k *Keys) Consume(fn func(db int, ref keyspace.Ref) error) error {
-	defer k.Close()
-	return k.verify(k.Drain(), fn)
+	k.bound = nil
+	return k.ConsumePieces(wholeKeys(fn))
 }
 
-func (k *Keys) verify(sections []rdb.Section, fn func(db int, ref keyspace.Ref) error) error {
-	found, err := summarize(sections, fn)
+// ConsumePieces is Consume within the Bound of the merge that made the set.
+func (k *Keys) ConsumePieces(fn func(db int, p keyspace.Piece) error) error {
+	defer k.Close()
+	return k.verify(k.bound, k.Drain(), fn)
+}
+
+func (k *Keys) verify(b *Bound, sections []rdb.Section, fn func(db int, p keyspace.Piece) error) error {
+	found, err := k.summarize(b, sections, fn)
 	if err == nil && (found.Digest() != k.Digest() || !slices.Equal(found.Databases, k.Databases)) {
 		err = fmt.Errorf("%w: found %+v with digest %v, expected %+v with digest %v", ErrMismatch, found.Total(), found.Digest(), k.Total(), k.Digest())
 	}

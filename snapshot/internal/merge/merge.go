@@ -26,6 +26,8 @@ type Options struct {
 	Budget int64
 	// HasMemory reports whether so many more bytes are free. A pass that exceeds the budget keeps asking.
 	HasMemory func(bytes int64) bool
+	// Bound, unless nil, also keeps the largest value out of memory.
+	Bound *Bound
 	// Base describes the base, and is zero without one.
 	Base Description
 	// Slots restricts the result, unless it is nil.
@@ -71,6 +73,7 @@ type Merge struct {
 // New begins a merge.
 func New(o Options) *Merge {
 	m := &Merge{o: o, result: NewKeys(o.Dir), databases: map[int]bool{}, spared: map[uint64]*slot.Set{}}
+	m.result.bound = o.Bound
 	m.touched, m.state = m.newPartition(), m.newEffects()
 	m.names.size, m.links = min(o.Base.Keys, int(o.Budget/2)), newLinks(o.Budget)
 	return m
@@ -156,8 +159,10 @@ func (m *Merge) logGlobal(seq uint64, f wal.Effect) error {
 }
 
 // Base reads the base, from a Reader whose keyspace is Options.State. Errors: ErrMismatch, and those of the Reader.
-func (m *Merge) Base(file *rdb.Reader) error {
-	err := file.Split(func(r rdb.Record) io.Writer {
+func (m *Merge) Base(file *rdb.Reader) (err error) {
+	pages := m.o.Bound.newPages(m.o.Dir) // Split decodes consumer groups
+	defer pages.end(&err)
+	err = pages.limit(file).Split(func(r rdb.Record) io.Writer {
 		// Only decoding tells whether a stream has delivery state.
 		if m.all || m.databases[r.DB] || r.Delivery || m.names.has(hashOf(r.Key)) || !m.wants(r.Key) {
 			return m.touched.keys.accept(r)
@@ -167,8 +172,8 @@ func (m *Merge) Base(file *rdb.Reader) error {
 	if err != nil {
 		return err
 	}
-	before, err := summarize(m.touched.keys.sections(m.touched.keys.records), func(_ int, ref keyspace.Ref) error {
-		m.largest = max(m.largest, ref.MemoryUsed())
+	before, err := m.touched.keys.summarize(m.o.Bound, m.touched.keys.sections(m.touched.keys.records), func(_ int, p keyspace.Piece) error {
+		m.largest = max(m.largest, p.MemoryUsed())
 		return nil
 	})
 	if err != nil {

@@ -33,6 +33,7 @@ type shard struct {
 	described Description
 	unit      wal.Unit
 	log       [][]byte
+	bound     *Bound
 	hasMemory func(int64) bool // nil: always
 
 	// Of the last merge:
@@ -114,10 +115,11 @@ func (s *shard) merge(budget int64, slots *slot.Set) ([]byte, Description, error
 			s.t.Errorf("temporary files are left: %v", left)
 		}
 	}()
+	*state.Config() = *s.live.Config()
 	planned := 0
 	s.grew = false
 	m := New(Options{
-		State: state, Table: table, Dir: spool.NewDir(s.t.Context(), dir, 4000), Budget: budget, Base: s.described, Slots: slots,
+		State: state, Table: table, Dir: spool.NewDir(s.t.Context(), dir, 4000), Budget: budget, Base: s.described, Slots: slots, Bound: s.bound,
 		Progress: func(done, total int) { s.passes, planned = done, total },
 		HasMemory: func(bytes int64) bool {
 			s.grew = true
@@ -250,10 +252,16 @@ func (s *shard) randomStep(g histories.Generator, sharded bool) {
 	}
 }
 
-func TestMergeEqualsFullReplay(t *testing.T) {
+func TestMergeEqualsFullReplay(t *testing.T) { mergeRandomHistories(t, nil) }
+
+// With the least Bound, nearly every value is large.
+func TestBoundedMergeEqualsFullReplay(t *testing.T) { mergeRandomHistories(t, ampleBound(16)) }
+
+func mergeRandomHistories(t *testing.T, b *Bound) {
 	for seed := range uint64(testenv.Rounds(t, 15)) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			r, s := rand.New(rand.NewPCG(seed, 0)), newShard(t)
+			s.bound = b
 			g := histories.Generator{Rand: r, Keys: 1 + r.IntN(8), OneIn: 40 << r.IntN(5)}
 			memory := rand.New(rand.NewPCG(seed, 1))
 			s.hasMemory = func(int64) bool { return memory.Uint64N(3) < seed%4 } // from never to always
@@ -383,7 +391,7 @@ func TestInspectFindsDuplicates(t *testing.T) {
 		s.must(again.Add(db, ref))
 		file := s.save(s.live, again.Drain())
 		for _, expected := range []int{301, InspectInMemory + 1} {
-			if _, err := Inspect(rdb.NewReader(bytes.NewReader(file), int64(len(file)), newKeyspace(t)), expected, dir); !errors.Is(err, want) {
+			if _, err := Inspect(rdb.NewReader(bytes.NewReader(file), int64(len(file)), newKeyspace(t)), expected, dir, nil); !errors.Is(err, want) {
 				t.Errorf("a copy in database %d, with room for %d keys: %v", db, expected, err)
 			}
 		}

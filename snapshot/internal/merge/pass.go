@@ -20,6 +20,8 @@ type pass struct {
 	m        *Merge
 	ks       *keyspace.Keyspace
 	replayer *command.Replayer
+	pages    *pages // nil without a Bound, like large
+	large    *deferrer
 	limit    int64 // the memory at which the keys are measured
 	peak     int64 // the most memory at any check
 	steps    int   // since the last check
@@ -31,22 +33,48 @@ type pass struct {
 // newPass prepares one call of replayAll or replaySlice. If the keys outgrow limit within the first waste bytes of work,
 // the pass ends. After that it ends only if memory is short.
 func (m *Merge) newPass(ctx context.Context, limit, waste int64) *pass {
-	ks := keyspace.New(*m.o.State.Config())
-	return &pass{ctx: ctx, m: m, ks: ks, replayer: command.NewReplayer(m.o.Table, ks, nil), limit: limit, abandonUntil: m.work + waste}
+	return &pass{ctx: ctx, m: m, limit: limit, abandonUntil: m.work + waste}
+}
+
+// run calls replay with an empty keyspace. defers says whether large values may be deferred.
+func (p *pass) run(defers bool, replay func() error) (err error) {
+	m := p.m
+	p.ks = keyspace.New(*m.o.State.Config())
+	defer p.ks.Close()
+	p.replayer, p.pages = command.NewReplayer(m.o.Table, p.ks, nil), m.o.Bound.newPages(m.o.Dir)
+	defer p.pages.end(&err)
+	if p.pages != nil {
+		p.ks.Config().Pager, p.large = p.pages, newDeferrer(m, p.ks, p.replayer, defers)
+		defer p.large.close()
+	}
+	return replay()
 }
 
 // load counts each key with the average size.
 func (p *pass) load(keys *Keys, want func(db int, key []byte) bool) error {
 	size := keys.records.Size() / int64(max(keys.Total().Keys, 1))
-	return keys.load(p.ks, want, func() error {
-		p.m.work += size
-		return p.check()
-	})
+	for _, s := range keys.sections(keys.records) {
+		err := p.pages.limit(s.Reader(p.ks)).LoadPieces(want, p.large.load, func() error {
+			p.m.work += size
+			return p.check()
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // replayAll adds the outcome of a whole partition to the result.
 func (p *pass) replayAll(part *partition) error {
-	defer p.ks.Close()
+	replay := func() error { return p.applyAll(part) }
+	if err := p.run(!p.m.opaque, replay); !errors.Is(err, errWrongAssumption) {
+		return err
+	}
+	return p.run(false, replay)
+}
+
+func (p *pass) applyAll(part *partition) error {
 	if err := p.load(part.keys, everyKey); err != nil {
 		return err
 	}
@@ -56,6 +84,9 @@ func (p *pass) replayAll(part *partition) error {
 		}
 		return p.check()
 	}))
+	if err == nil {
+		err = p.large.confirm()
+	}
 	if err != nil {
 		return err
 	}
@@ -63,6 +94,9 @@ func (p *pass) replayAll(part *partition) error {
 }
 
 func (p *pass) apply(r record, f wal.Effect) error {
+	if !r.global() && p.large != nil {
+		return p.large.apply(f)
+	}
 	if !r.global() || p.m.spared[r.tag()] == nil {
 		return p.replayer.Apply([]wal.Effect{f})
 	}
@@ -76,7 +110,10 @@ func (p *pass) apply(r record, f wal.Effect) error {
 
 // replaySlice adds the outcome of a partition's keys in a range to the result.
 func (p *pass) replaySlice(part *partition, keys hashRange) error {
-	defer p.ks.Close()
+	return p.run(false, func() error { return p.applySlice(part, keys) })
+}
+
+func (p *pass) applySlice(part *partition, keys hashRange) error {
 	wants := func(name []byte) bool { return keys.has(name) && p.m.wants(name) }
 	wanted := logslice.NewSet(wants)
 	wanted.AddMatching()
@@ -116,6 +153,9 @@ func (p *pass) check() error {
 	if p.steps = 0; p.ctx.Err() != nil {
 		return context.Cause(p.ctx)
 	}
+	if err := p.large.check(); err != nil {
+		return err
+	}
 	used := p.ks.MemoryUsed()
 	p.peak = max(p.peak, used)
 	if used <= p.limit && (p.askAt == 0 || p.m.work < p.askAt) || p.grow(used) {
@@ -153,11 +193,23 @@ func (p *pass) emit(wants func(name []byte) bool) (err error) {
 	for db := 0; db < p.ks.NumDBs() && err == nil; db++ {
 		p.ks.DB(db).Each(func(name []byte, ref keyspace.Ref) bool {
 			if wants(name) {
-				err = p.m.result.Add(db, ref)
+				err = p.emitKey(db, ref)
 			}
 			return err == nil
 		})
 	}
 	p.m.progress(1, 0)
 	return err
+}
+
+func (p *pass) emitKey(db int, ref keyspace.Ref) error {
+	if v := p.large.valueOf(ref); v != nil {
+		return v.pieces(ref, func(piece keyspace.Piece) error { return p.m.result.addPiece(db, piece) })
+	}
+	if ref.Type() == keyspace.TypeJSON { // its text is made for the digest and for the file
+		if err := p.m.o.Bound.Reserve(expansion*int64(ref.JSON().Root().Size()), largeElement); err != nil {
+			return err
+		}
+	}
+	return p.m.result.Add(db, ref)
 }

@@ -2,6 +2,7 @@ package merge
 
 import (
 	"github.com/redoubtdb/redoubt/node/keyspace"
+	"github.com/redoubtdb/redoubt/snapshot/internal/spool"
 	"github.com/redoubtdb/redoubt/snapshot/rdb"
 )
 
@@ -33,12 +34,27 @@ func (s *Summary) Total() (t Count) {
 	return t
 }
 
-func (s *Summary) add(db int, ref keyspace.Ref) {
-	s.decoded.Add(db, ref)
-	typ := ref.Type()
+// read adds the keys of a Reader, and gives each to fn.
+func (s *Summary) read(r *rdb.Reader, b *Bound, dir *spool.Dir, fn func(db int, p keyspace.Piece) error) (err error) {
+	pages := b.newPages(dir)
+	defer pages.end(&err)
+	return pages.limit(r).WalkPieces(func(db int, p keyspace.Piece) error {
+		defer pages.clear()
+		if s.add(db, p); p.Total > 0 {
+			b.Tick()
+		}
+		return fn(db, p)
+	})
+}
+
+func (s *Summary) add(db int, p keyspace.Piece) {
+	if s.decoded.AddPiece(db, p); p.Offset > 0 {
+		return
+	}
+	ref, typ := p.Ref, p.Type()
 	s.count(rdb.Record{
 		DB: db, Expires: ref.ExpireAt() != keyspace.NoExpire, JSON: typ == keyspace.TypeJSON,
-		ExpiringFields: typ == keyspace.TypeHash && ref.Hash().Expiring() > 0,
+		ExpiringFields: typ == keyspace.TypeHash && (p.FirstExpiry > 0 || ref.Hash().Expiring() > 0),
 		Delivery:       typ == keyspace.TypeStream && ref.Stream().HasDeliveryState(),
 	})
 }

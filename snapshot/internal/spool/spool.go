@@ -48,6 +48,9 @@ func NewDir(ctx context.Context, path string, block int) *Dir {
 	return &Dir{ctx: ctx, path: path, block: block, space: diskspace.Meter{Dir: path}}
 }
 
+// Fork returns a Dir for the same directory, with buffers of its own.
+func (d *Dir) Fork() *Dir { return NewDir(d.ctx, d.path, d.block) }
+
 // Spool is a sequence of bytes that grows at its end. It holds less than one block in memory, and no open file.
 type Spool struct {
 	dir        *Dir
