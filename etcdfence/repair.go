@@ -84,6 +84,10 @@ type NodeRepair struct {
 	Disputed bool   `json:"disputed,omitempty"`
 	Error    string `json:"error,omitempty"` // why it cannot save its data, which it does before it reloads
 	Saved    string `json:"saved,omitempty"` // URL of the data that it last saved
+	// Recurrences counts how often its data has recently differed again after a reload. Any makes it the last choice as primary.
+	Recurrences int `json:"recurrences,omitempty"`
+	// ReloadAt is set while it delays a reload for that reason. It has been outvoted, and has saved its data.
+	ReloadAt time.Time `json:"reload_at,omitzero"`
 }
 
 func (k *keys) repair() string { return k.shard + "repair" }

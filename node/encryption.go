@@ -116,6 +116,7 @@ func (n *Node) apply(ctx context.Context, stored *wal.Entry) error {
 		if err == nil {
 			c.used(c.reader.Generation())
 			n.region.Applied(e)
+			n.entrySizes.Note(e.Seq, len(e.Payload))
 			return n.engine.Apply(e)
 		}
 		// Its memory may be all that is left of the data when a key is gone: a node that had one does not end for that.

@@ -111,6 +111,7 @@ func (n *Node) loadOnce(ctx context.Context) error {
 	n.engine.Adopt(l.Keyspace, l.Position)
 	n.engine.LoadedUpTo(l.EntryTime)
 	n.engine.Replay.Loaded(l.Position.Seq, l.ReplayTime)
+	n.entrySizes.Note(l.Position.Seq, l.LargestEntry)
 	n.engine.Unlock()
 	n.load.keys.Store(int64(l.Keyspace.Len()))
 	n.log.Info("loaded", "seq", l.Position.Seq, "keys", l.Keyspace.Len(), "took", time.Since(start).Round(time.Millisecond))

@@ -61,6 +61,7 @@ type Node struct {
 	snapSocket  *snapsocket.Server // nil: it is not served
 	scrubbing   scrubbing
 	verifier    *verifier.Verifier
+	entrySizes  verifier.EntrySizes
 	member      *membership.Member
 	mesh        *membership.Mesh // nil: the node is not in cluster mode
 	announce    addresses
@@ -336,6 +337,7 @@ func (n *Node) reregister() {
 func (n *Node) appended(s wal.AppendStats) {
 	n.metrics.Committed(s)
 	n.logged.Add(uint64(s.Bytes))
+	n.entrySizes.Note(n.committedSeq(), s.Bytes)
 	n.insights.Committed(s.Latency)
 }
 

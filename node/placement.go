@@ -118,8 +118,8 @@ func (n *Node) describePlacement() etcdfence.NodePlacement {
 // localityOf translates a registration.
 func localityOf(i etcdfence.NodeInfo) locality.Node {
 	return locality.Node{
-		ID: i.ID, AZ: i.AZ, Version: fmt.Sprint(i.Version, "/", i.Reads), Started: i.Started, Replica: i.Role == RoleReplica.String() && !i.Indexing, Applied: i.Applied,
-		Distance: locality.Distance{Leader: i.Placement.EtcdLeader, RTT: i.Placement.RTT},
+		ID: i.ID, AZ: i.AZ, Version: fmt.Sprint(i.Version, "/", i.Reads), Started: i.Started, Replica: i.Role == RoleReplica.String() && !i.Indexing && i.Repair.Recurrences == 0,
+		Applied: i.Applied, Distance: locality.Distance{Leader: i.Placement.EtcdLeader, RTT: i.Placement.RTT},
 	}
 }
 
@@ -132,15 +132,20 @@ func (n *Node) localityOfPeers() (peers []locality.Node) {
 }
 
 // headStartLeft is how much longer a replica that could campaign leaves the shard to one that is nearer to etcd's
-// leader. It does so once after each term.
+// leader, or more reliable. It does so once after each term.
 func (n *Node) headStartLeft(lastEpoch int64) time.Duration {
+	lastChoice := n.repair.Yield(lastEpoch)
 	p := &n.placement
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	request := p.request(lastEpoch)
+	named := request != nil && request.To == n.cfg.NodeID
+	if !named && lastChoice > 0 {
+		return lastChoice
+	}
 	if !locality.Yields(locality.Election{
 		Self: locality.Node{AZ: n.cfg.AZ, Distance: p.distance}, Peers: n.localityOfPeers(), Predecessor: p.lastPrimary,
-		Named: request != nil && request.To == n.cfg.NodeID, Sharded: p.sharded.Load(),
+		Named: named, Sharded: p.sharded.Load(),
 	}) {
 		return 0
 	}

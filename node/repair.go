@@ -60,13 +60,13 @@ func newRepairer(n *Node) *repair.Repairer {
 
 // openForRepair implements repair.Env.Storage.
 func openForRepair(ctx context.Context, n *Node, may func(context.Context) error) (snapshot.Repair, error) {
-	need := int64(4 * repairBuffer)
+	need := int64(3 * repairBuffer)
 	if snapshotter.TempInMemory() {
 		n.engine.Lock()
 		need = autosnap.Need(n.engine.Keyspace().MemoryUsed(), true)
 		n.engine.Unlock()
 	}
-	if free := memlimit.Free(); free < need {
+	if free := memlimit.Reclaiming(memlimit.Free, need); free < need {
 		return snapshot.Repair{}, fmt.Errorf("a repair needs %d MiB of free memory, and %d MiB are free", need>>20, free>>20)
 	}
 	// The node's own Shard would take these reads for its progress in the log.
@@ -86,7 +86,12 @@ func openForRepair(ctx context.Context, n *Node, may func(context.Context) error
 	}
 	return snapshot.Repair{Source: source, Repo: snapshot.Open(n.store, n.cfg.Cluster, snapshot.Options{
 		Version: Version(), Logger: n.log, Keys: n.encryption.keys, Encrypt: n.cfg.EncryptSnapshots,
-		Parallel: 2, Prefetch: repairBuffer, MergeMemory: repairBuffer,
+		Parallel: 2, Prefetch: repairBuffer, MergeMemory: repairBuffer, LargestEntry: n.entrySizes.LargestAfter,
+		// What cannot be divided may exceed GOMEMLIMIT. Resizing the node instead would restart it, and lose its version.
+		HasRoom: func(bytes int64) bool {
+			need := bytes + repairBuffer
+			return memlimit.Reclaiming(memlimit.Free, need) >= need
+		},
 		MayPublish: func(ctx context.Context) (err error) {
 			if owner := n.owner.Load(); owner != nil {
 				err = n.segments.StillOwner(ctx, *owner)

@@ -20,18 +20,21 @@ func newVerifier(n *Node) *verifier.Verifier {
 	return verifier.New(verifier.Env{
 		Cluster: n.cfg.Cluster, NodeID: n.cfg.NodeID, Started: n.engine.Started(), Settings: &n.settings.verify, Logger: n.log,
 		Lock: n.engine, Point: &n.engine.SumPoint, DataID: n.engine.DataID.Load,
-		Shard: n.shard, Ring: n.encryption.ring, FreeMemory: memlimit.Free, TempInMemory: snapshotter.TempInMemory,
+		Shard: n.shard, Ring: n.encryption.ring, TempInMemory: snapshotter.TempInMemory,
+		FreeMemory: func(need int64) int64 { return memlimit.Reclaiming(memlimit.Free, need) },
+		Room:       func(need int64) int64 { return memlimit.Reclaiming(memlimit.Room, need) },
 		Peers: func() []etcdfence.NodeInfo {
 			if peers := n.peers.Load(); peers != nil {
 				return *peers
 			}
 			return nil
 		},
-		Storage: func() snapshot.Reader {
+		Storage: func(hasRoom func(int64) bool) snapshot.Reader {
 			// The node's own Shard would take these reads for its progress in the log.
 			head := etcdfence.Open(n.cfg.Etcd, n.cfg.Cluster, n.cfg.Shard, etcdfence.Options{Spill: n.segments, Logger: n.log})
 			repo := snapshot.Open(n.store, n.cfg.Cluster, snapshot.Options{
 				Logger: n.log, Keys: n.encryption.keys, MergeMemory: witnessMemory, Prefetch: witnessMemory, Parallel: 1,
+				HasRoom: hasRoom, LargestEntry: n.entrySizes.LargestAfter,
 			})
 			return snapshot.Reader{Repo: repo, Source: snapshot.Source{Shard: n.cfg.Shard, Head: head}}
 		},

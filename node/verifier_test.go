@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"reflect"
 	"slices"
 	"strings"
 	"sync"
@@ -185,6 +186,54 @@ func TestVerificationBlamesTheNodeWithAFlippedBit(t *testing.T) {
 			ks.Indexes().Delete("index")
 		})
 		s.expect(verdict.ReplicaDiffers, "n3", append([]string{"alias", "index", "library"}, keysOfEachType...)...)
+	})
+}
+
+// spoilTree changes a score in the tree of a large sorted set, and not in its table.
+func spoilTree(n *Node, key string) {
+	changeUnlogged(n, func(ks *keyspace.Keyspace) {
+		ref, _ := ks.DB(0).Lookup([]byte(key))
+		v := reflect.ValueOf(ref.ZSet())
+		for _, field := range []string{"large", "tree", "root", "scores"} {
+			v = reflect.Indirect(v).FieldByName(field)
+		}
+		*(*float64)(v.Addr().UnsafePointer()) -= 0.5
+	})
+}
+
+func TestVerificationChecksSecondaryStructures(t *testing.T) {
+	withVerifiedShard(t, 1, nil, func(s *verifiedShard) {
+		s.write("ZADD zset 2 "+strings.Repeat("long", 100), "HSET doc:1 f words")
+		spoilTree(s.replicas[0], "zset")
+		if v := s.expect(verdict.ReplicaDiffers, "n2", "zset"); !strings.Contains(v.Summary(), "n2 is inconsistent") {
+			s.t.Error(v.Summary())
+		}
+		awaitTrue(s.t, "the repair", func() bool { r := s.primary.verifier.Record(); return r.Differences > 0 && !r.Last.Differs() })
+
+		// The index keeps a value that the key has had only for a moment.
+		flipValueBits(s.primary, "doc:1")
+		s.write("PEXPIRE doc:1 100000000")
+		flipValueBits(s.primary, "doc:1")
+		if v := s.expect(verdict.PrimaryDiffers, "n1", "doc:1"); strings.Contains(v.Advice("", 0), "--keep primary") {
+			s.t.Error(v.Advice("", 0))
+		}
+	})
+}
+
+func TestNodesKnowTheirLargeEntries(t *testing.T) {
+	withVerifiedShard(t, 1, nil, func(s *verifiedShard) {
+		const size = 2 << 20
+		s.write(fmt.Sprintf(`EVAL "return redis.call('SET', 'large', string.rep('x', %d))" 0`, size))
+		seq := s.primary.committedSeq()
+		s.expect(verdict.Equal, "")
+		awaitTrue(s.t, "a segment", func() bool { return s.primary.sealedUpTo() >= seq })
+		loaded := runNode(s.t, s.config("n3"))
+		waitRole(s.t, loaded, RoleReplica)
+		for _, n := range []*Node{s.primary, s.replicas[0], loaded} {
+			if with, after := n.entrySizes.LargestAfter(seq-1), n.entrySizes.LargestAfter(n.committedSeq()); with < size || after != 0 {
+				s.t.Errorf("%s: %d bytes up to the entry, %d after it", n.cfg.NodeID, with, after)
+			}
+		}
 	})
 }
 

@@ -2,6 +2,7 @@ package reconcile
 
 import (
 	"fmt"
+	"slices"
 	"strconv"
 	"time"
 
@@ -37,7 +38,7 @@ func (d *decider) failover(o Operation) Operation {
 	if st.Leader == nil || d.handsOver(i) || mine && d.in.Now.Before(asked.At.Add(d.in.Policy.HandoverRetry)) {
 		return o
 	}
-	for _, m := range d.members(i) {
+	for _, m := range slices.SortedStableFunc(slices.Values(d.members(i)), byReliability) {
 		if m.Goal == fleet.Run && !m.leader && (to == "" || m.Node == to) && m.ready(st.Tail, d.in.Policy.Lag) {
 			d.act(Handover{Shard: i, From: st.Leader.NodeID, To: m.Node, Epoch: st.Leader.Epoch, Why: "operation " + o.ID + " requested it", Named: to != ""})
 			return o

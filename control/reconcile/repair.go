@@ -10,7 +10,8 @@ import (
 // the only correct copy, so none that has data is stopped or restarted. Certificates are still renewed, which needs no restart.
 func (s *shardDecider) awaitRepair() bool {
 	i := slices.IndexFunc(s.run, func(m *member) bool {
-		return m.node != nil && (m.node.Repair.Quarantine != "" || m.node.Repair.Disputed)
+		// A replica that delays its reload has nothing to lose, and an upgrade or another machine may be its cure.
+		return m.node != nil && (m.node.Repair.Quarantine != "" && m.node.Repair.ReloadAt.IsZero() || m.node.Repair.Disputed)
 	})
 	switch {
 	case i >= 0:
@@ -33,4 +34,15 @@ func (s *shardDecider) awaitRepair() bool {
 		}
 	}
 	return true
+}
+
+// byReliability orders the successors of a primary. A node whose data keeps differing comes last.
+func byReliability(a, b *member) int {
+	recurrences := func(m *member) int {
+		if m.node == nil {
+			return 0
+		}
+		return m.node.Repair.Recurrences
+	}
+	return recurrences(a) - recurrences(b)
 }

@@ -1,7 +1,9 @@
 package reconcile
 
 import (
+	"slices"
 	"testing"
+	"time"
 
 	"github.com/redoubtdb/redoubt/control/spec"
 	"github.com/redoubtdb/redoubt/etcdfence"
@@ -21,6 +23,7 @@ func TestNodesWithDisputedDataKeepRunning(t *testing.T) {
 		"upgrade, halted":              {upgrade, halted, 1, false},
 		"upgrade, halted without data": {upgrade, halted, 0, true},
 		"upgrade, disputed":            {upgrade, etcdfence.NodeRepair{Disputed: true}, 1, false},
+		"upgrade, delayed reload":      {upgrade, etcdfence.NodeRepair{Quarantine: "why", ReloadAt: time.Unix(1, 0)}, 1, true},
 		"shrink":                       {shrink, etcdfence.NodeRepair{}, 1, true},
 		"shrink, halted":               {shrink, halted, 1, false},
 	} {
@@ -39,6 +42,17 @@ func TestNodesKeepRunningWhileStorageCannotRestoreThem(t *testing.T) {
 		in.Damage = map[int]Damage{0: {Critical: critical}}
 		if d := Decide(in); (len(d.Actions) == 0) != critical {
 			t.Errorf("critical %v: %v", critical, d.Actions)
+		}
+	}
+}
+
+func TestNodeWhoseDifferenceRecursIsTheLastSuccessor(t *testing.T) {
+	for unreliable, want := range map[int]int{2: 3, 3: 2} {
+		in := scene(2, newEngine, node(2, upgraded), node(3, upgraded))
+		in.Nodes[unreliable-1].Repair.Recurrences = 1
+		actions := Decide(in).Actions
+		if !slices.ContainsFunc(actions, func(a Action) bool { h, ok := a.(Handover); return ok && h.To == nodeName("shop", 0, want) }) {
+			t.Errorf("node %d is unreliable: %v", unreliable, actions)
 		}
 	}
 }

@@ -219,7 +219,7 @@ func (s *shardDecider) handover(from *member, to []*member, why string) {
 		tries = a.Tries
 	}
 	slices.SortFunc(to, func(a, b *member) int {
-		return cmp.Or(cmp.Compare(b.node.Applied, a.node.Applied), cmp.Compare(a.number(), b.number()))
+		return cmp.Or(byReliability(a, b), cmp.Compare(b.node.Applied, a.node.Applied), cmp.Compare(a.number(), b.number()))
 	})
 	s.wake(s.in.Policy.HandoverRetry)
 	s.act(Handover{Shard: s.i, From: from.Node, To: to[tries%len(to)].Node, Epoch: epoch, Why: why})

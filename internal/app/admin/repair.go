@@ -32,6 +32,10 @@ func Quarantine(cluster string, n etcdfence.NodeInfo) (what, do string) {
 	if n.Repair.Halted {
 		return what, do + "If there is a primary, do not restart it; if not, only --keep log is possible. Run " + verdict.RepairCommands(cluster, n.Shard) + "."
 	}
+	if at := n.Repair.ReloadAt; !at.IsZero() {
+		return fmt.Sprintf("%s; that has happened %d times", what, n.Repair.Recurrences+1),
+			"Test the machine's memory, or replace the machine. The node reloads at " + at.Format(time.RFC3339) + ", or when you restart it."
+	}
 	return what, do + "The node reloads automatically."
 }
 
@@ -256,7 +260,7 @@ func (r repairRun) awaitRequest(ctx context.Context, request etcdfence.RepairReq
 func (r repairRun) confirm(ctx context.Context) error {
 	st, err := r.await(ctx, "waiting for the nodes to reload", func(st repairState) bool {
 		return st.halted() != nil || st.find(func(n etcdfence.NodeInfo) bool {
-			return n.Repair.Supported && (n.Role == node.RoleLoading.String() || n.Repair.Quarantine != "" || n.Repair.Generation < st.record.Floor)
+			return n.Repair.Supported && n.Repair.ReloadAt.IsZero() && (n.Role == node.RoleLoading.String() || n.Repair.Quarantine != "" || n.Repair.Generation < st.record.Floor)
 		}) == nil
 	})
 	if err == nil {

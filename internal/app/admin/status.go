@@ -137,6 +137,8 @@ type NodeStatus struct {
 	Saved string `json:"saved_data,omitempty"`
 	// Halted is set if only `redoubt repair` ends the quarantine.
 	Halted bool `json:"halted,omitempty"`
+	// Recurrences counts how often its data has recently differed again after a reload.
+	Recurrences int `json:"recurring_differences,omitempty"`
 }
 
 // SnapshotStatus describes one shard's part of a snapshot.
@@ -256,7 +258,7 @@ func nodesOf(cluster string, shard int, nodes []etcdfence.NodeInfo) []NodeStatus
 	all := []NodeStatus{}
 	for _, n := range nodes {
 		if n.Shard == shard {
-			all = append(all, NodeStatus{n.ID, n.Address, n.TLSAddress, n.AZ, n.Role, n.Applied, n.Version, n.Started, n.Snapshotting, n.SnapshotError, n.Encryption, n.Placement.RTT.Microseconds(), n.SlowScript, n.WriteStop, quarantineText(cluster, n), n.Repair.Saved, n.Repair.Halted})
+			all = append(all, NodeStatus{n.ID, n.Address, n.TLSAddress, n.AZ, n.Role, n.Applied, n.Version, n.Started, n.Snapshotting, n.SnapshotError, n.Encryption, n.Placement.RTT.Microseconds(), n.SlowScript, n.WriteStop, quarantineText(cluster, n), n.Repair.Saved, n.Repair.Halted, n.Repair.Recurrences})
 		}
 	}
 	return all

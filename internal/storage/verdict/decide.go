@@ -30,6 +30,8 @@ func (v *Verdict) Decide(totals []uint64) {
 		v.Outcome = Undecided
 	case withStorage:
 		v.Outcome = PrimaryDiffers
+	case !v.Storage.suspect():
+		v.Outcome = Undecided
 	default:
 		v.Outcome, right = StorageDiffers, primary
 	}
@@ -72,14 +74,14 @@ func (v *Verdict) Summary() string {
 		return "memory and storage are equal"
 	case v.Storage.Unreplayable:
 		return "the log has an entry that cannot be applied, so no node could start from storage"
+	case len(v.Inconsistent) > 0:
+		return "the memory of " + strings.Join(v.Inconsistent, ", ") + " is inconsistent: an index or another secondary structure contradicts the data"
 	case v.Outcome == ReplicaDiffers:
 		return memory + " differs from the primary and storage"
 	case v.Outcome == PrimaryDiffers && len(ids) > 0:
 		return "the memory of " + ids[0] + ", compared as the primary, differs from a replica and storage"
-	case v.Outcome == StorageDiffers && v.Storage.Snapshot != "":
-		return "storage (snapshot " + v.Storage.Snapshot + " and the later log) differs from the primary and a replica"
 	case v.Outcome == StorageDiffers:
-		return "storage differs from the primary and a replica"
+		return "storage (snapshot " + v.Storage.Snapshot + " and the later log) differs from the primary and a replica"
 	case v.Storage.Compared:
 		return memory + " differs from storage, and either may be right"
 	}
@@ -95,6 +97,9 @@ func (v *Verdict) Advice(cluster string, shard int) string {
 	case StorageDiffers:
 		return "do not restart nodes until a new snapshot has replaced it; check with " + verify +
 			". In a standby whose primary region was repaired, run `" + command("repair", cluster, shard) + " --keep log` instead"
+	}
+	if len(v.Nodes) > 0 && slices.Contains(v.Inconsistent, v.Nodes[0].ID) && v.Storage.Compared && !v.Storage.Unreplayable {
+		return "reload the primary with `" + command("repair", cluster, shard) + " --keep log`"
 	}
 	return "choose the data to keep with " + RepairCommands(cluster, shard)
 }

@@ -46,6 +46,8 @@ type Report struct {
 	LedUpTo  uint64 `json:"led_up_to,omitempty"`
 	Snapshot string `json:"snapshot,omitempty"`
 	Sums     Sealed `json:"sums,omitzero"`
+	// Inconsistent is set if the node's audit has failed, see Verdict.
+	Inconsistent bool `json:"inconsistent,omitempty"`
 	// Unreplayable replaces the result of storage, see Storage.
 	Unreplayable bool `json:"unreplayable,omitempty"`
 	// Outage is set if the party has failed while object storage was unavailable.

@@ -15,6 +15,8 @@ type Record struct {
 	// Verified is when a round last found all parties equal.
 	Verified    time.Time `json:"verified,omitzero"`
 	VerifiedSeq uint64    `json:"verified_seq,omitempty"`
+	// VerifiedSnapshot is Storage.Snapshot of that round.
+	VerifiedSnapshot string `json:"verified_snapshot,omitempty"`
 	// Served is the newest request (etcdfence.Shard.RequestVerification) that was made before the last finished round began.
 	Served int64 `json:"served,omitempty"`
 	// Void is why that round gave no verdict; "": it gave Last.
@@ -42,7 +44,20 @@ func Parse(value []byte) (r Record) {
 	if json.Unmarshal(value, &r) != nil {
 		return Record{}
 	}
+	if v := r.Last; v != nil && v.Outcome == StorageDiffers && !v.Storage.suspect() { // an earlier release has decided it
+		v.Outcome = Undecided
+		for i := range v.Nodes {
+			v.Nodes[i].Differs = true
+		}
+	}
 	return r
+}
+
+// Trusts reports whether a snapshot cannot be why storage differs from a primary's data. Either a round has confirmed it, or
+// that data already differed from the log. A snapshot that is taken meanwhile must not make the operator's decision.
+func (r Record) Trusts(snapshot string, primary Node) bool {
+	v := r.Last
+	return snapshot == r.VerifiedSnapshot || v.NeedsOperator() && v.Storage.Compared && !v.Storage.suspect() && v.Blames(primary.ID, primary.Data)
 }
 
 // Read returns a shard's record.

@@ -49,6 +49,6 @@ func (r *Record) Finish(began, now time.Time, served int64, v *Verdict, void err
 	if v.Differs() {
 		r.Differences++
 	} else {
-		r.Verified, r.VerifiedSeq = v.Time, v.Seq
+		r.Verified, r.VerifiedSeq, r.VerifiedSnapshot = v.Time, v.Seq, v.Storage.Snapshot
 	}
 }

@@ -21,7 +21,7 @@ const (
 	ReplicaDiffers Outcome = "replica-differs"
 	// PrimaryDiffers means that storage and a replica agree, and no party agrees with the primary.
 	PrimaryDiffers Outcome = "primary-differs"
-	// StorageDiffers means that the primary and a replica agree, and no node agrees with storage.
+	// StorageDiffers means that the primary and a replica agree, no node agrees with storage, and storage is suspect.
 	StorageDiffers Outcome = "storage-differs"
 	// Undecided is any other difference, such as between storage and a primary without replicas.
 	Undecided Outcome = "undecided"
@@ -35,6 +35,8 @@ type Verdict struct {
 	// Nodes are those that took part, the primary first.
 	Nodes   []Node  `json:"nodes"`
 	Storage Storage `json:"storage"`
+	// Inconsistent has the IDs of the nodes in which a secondary structure, such as an index, contradicts the data.
+	Inconsistent []string `json:"inconsistent,omitempty"`
 	// Absent says for each party that took no part why it did not.
 	Absent []string `json:"absent,omitempty"`
 	// Keys names what differs. It is encrypted if the shard is.
@@ -58,9 +60,15 @@ type Node struct {
 type Storage struct {
 	Compared bool   `json:"compared"`
 	Snapshot string `json:"snapshot,omitempty"` // from which it was rebuilt; "": from the start of the log
+	// Trusted is set if that snapshot is not the cause of a difference, see Record.Trusts.
+	Trusted bool `json:"trusted,omitempty"`
 	// Unreplayable is set if the log has an entry that cannot be applied. Storage then differs from every node.
 	Unreplayable bool `json:"unreplayable,omitempty"`
 }
+
+// suspect reports whether storage's version rests on more than an intact log. Nodes run the same code, so their agreement
+// is evidence against a snapshot, which was derived too, but not against the log of what was acknowledged.
+func (s Storage) suspect() bool { return s.Unreplayable || s.Snapshot != "" && !s.Trusted }
 
 // Differs reports whether the round found a difference. v may be nil.
 func (v *Verdict) Differs() bool { return v != nil && v.Outcome != Equal }

@@ -23,7 +23,7 @@ func TestDecide(t *testing.T) {
 		{"aab", "", Undecided, "..x"}, {"aBa", "a", Undecided, ".x."},
 		{"aa", "!", StorageDiffers, ".."}, {"a", "!", Undecided, "x"}, {"ab", "!", Undecided, "xx"}, // an entry cannot be applied
 	} {
-		v, blamed := Verdict{Storage: Storage{Compared: c.storage != "", Unreplayable: c.storage == "!"}}, ""
+		v, blamed := Verdict{Storage: Storage{Snapshot: "new", Compared: c.storage != "", Unreplayable: c.storage == "!"}}, ""
 		for _, sum := range c.nodes {
 			v.Nodes = append(v.Nodes, Node{Led: sum < 'a'})
 		}
@@ -37,6 +37,19 @@ func TestDecide(t *testing.T) {
 		}
 		if v.Outcome != c.want || blamed != c.blamed {
 			t.Errorf("%+v: got %s, %s", c, v.Outcome, blamed)
+		}
+	}
+}
+
+func TestOnlySuspectStorageIsOutvoted(t *testing.T) {
+	for storage, want := range map[Storage]Outcome{
+		{}: Undecided, {Snapshot: "s", Trusted: true}: Undecided, {Snapshot: "s"}: StorageDiffers,
+	} {
+		storage.Compared = true
+		v := &Verdict{Outcome: StorageDiffers, Storage: storage, Nodes: make([]Node, 2)}
+		earlier, _ := json.Marshal(Record{Last: v})
+		if v.Decide([]uint64{1, 1, 2}); v.Outcome != want || !Parse(earlier).Last.Confirms(v) {
+			t.Errorf("%+v: %+v, and from an earlier release %+v", storage, v, Parse(earlier).Last)
 		}
 	}
 }

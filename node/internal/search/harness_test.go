@@ -28,6 +28,7 @@ type client struct {
 	s     *engine.Session
 	woken chan struct{}
 	mover *heapmove.Mover // moves some values after each request
+	audit *keyspace.Audit // checks some keys after each request
 }
 
 func (c *client) Sleep(time.Time)         {}
@@ -124,8 +125,18 @@ func (c *client) run(args ...string) outcome {
 	c.e.Lock()
 	finish := c.start(args...)
 	c.e.Keyspace().DefragmentHeap(c.mover, 100)
+	c.auditSome()
 	c.e.Unlock()
 	return finish()
+}
+
+func (c *client) auditSome() {
+	if c.audit == nil {
+		c.audit = &keyspace.Audit{Derived: c.e.SumPoint.Data.AuditIndexes, Report: func(_ int, name []byte) { c.t.Errorf("the audit reports %q", name) }}
+	}
+	if c.audit.Step(c.e.Keyspace(), 16<<10) {
+		c.audit = nil
+	}
 }
 
 func (c *client) value(args ...string) commandtest.Value {

@@ -157,6 +157,8 @@ func printShard(w io.Writer, c *admin.Status, s *admin.ShardStatus, now time.Tim
 		}
 		if n.Quarantine != "" {
 			rows = append(rows, [2]string{"repair", n.Quarantine})
+		} else if n.Recurrences > 0 {
+			rows = append(rows, [2]string{"repair", fmt.Sprintf("%s is the last choice as primary, because its data has differed %d times. Test the machine's memory.", n.ID, n.Recurrences+1)})
 		}
 		if n.Saved != "" {
 			rows = append(rows, [2]string{"saved", n.ID + " saved its version of the data at " + n.Saved})

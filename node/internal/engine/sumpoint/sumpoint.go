@@ -19,6 +19,8 @@ var (
 // Data is an engine between two units.
 type Data struct {
 	Keyspace func() *keyspace.Keyspace
+	// AuditIndexes is keyspace.Audit.Derived.
+	AuditIndexes func(db int, ref keyspace.Ref) (consistent bool, work int)
 	// Position is the entry of the last unit. ok is false if the data is loading, or has changes that the log lacks.
 	Position func() (epoch int64, seq uint64, ok bool)
 	// EndEntry keeps a primary from adding further units to that entry.

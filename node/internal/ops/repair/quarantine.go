@@ -93,6 +93,11 @@ func (r *Repairer) Quarantine(ctx context.Context, why error, load func(context.
 	if err := r.await(ctx, func() bool { return !c.halt || r.record.Generation > r.loaded }); err != nil {
 		return err
 	}
+	if c == outvoted {
+		if err := r.backOff(ctx); err != nil {
+			return err
+		}
+	}
 	if c.inTurn {
 		unlock, err := acquire(ctx, r.env.NodeID, r.env.Shard.LockReload)
 		if err != nil {

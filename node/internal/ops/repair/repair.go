@@ -1,8 +1,8 @@
 // Package repair is what a node does when its memory and the log disagree.
 //
 // A quarantined node keeps its data, and neither serves nor leads. It saves that data in the bucket before it reloads.
-// A replica that the primary and storage outvote reloads by itself. A node that cannot apply an entry waits for a
-// repair. A primary is quarantined only at an operator's request.
+// A replica that the primary and storage outvote reloads by itself, after a growing delay if that recurs. A node that
+// cannot apply an entry waits for a repair. A primary is quarantined only at an operator's request.
 //
 // A repair is a request in etcd (etcdfence.Repair), which one node claims and completes without its sender. That node
 // saves the losing version, and then publishes the other as a snapshot, after which no node reads the earlier log.
@@ -67,18 +67,19 @@ type Repairer struct {
 	env  Env
 	wake chan struct{}
 
-	mu        sync.Mutex
-	record    etcdfence.Repair
-	verdict   *verdict.Verdict
-	loaded    uint64
-	interrupt func() // nil: the node is not following the log
-	cause     cause
-	secured   bool   // the quarantined data is saved, or need not be
-	saved     string // URL
-	savedData uint64 // the DataID of what was saved
-	doubt     doubt
-	failure   string // of the step that the quarantine is retrying
-	reverify  bool   // a verification is to be requested once the node serves
+	mu         sync.Mutex
+	record     etcdfence.Repair
+	verdict    *verdict.Verdict
+	loaded     uint64
+	interrupt  func() // nil: the node is not following the log
+	cause      cause
+	secured    bool   // the quarantined data is saved, or need not be
+	saved      string // URL
+	savedData  uint64 // the DataID of what was saved
+	doubt      doubt
+	recurrence recurrence
+	failure    string // of the step that the quarantine is retrying
+	reverify   bool   // a verification is to be requested once the node serves
 }
 
 // New does no I/O.
@@ -136,6 +137,7 @@ func (r *Repairer) describe() etcdfence.NodeRepair {
 	return etcdfence.NodeRepair{
 		Supported: true, Generation: r.loaded, Quarantine: r.cause.text, Halted: r.cause.halt,
 		Disputed: r.facts().disputed(), Error: r.failure, Saved: r.saved,
+		Recurrences: r.recurrence.count(time.Now()), ReloadAt: r.recurrence.reloadAt,
 	}
 }
 

@@ -38,8 +38,8 @@ type answer struct {
 	revision int64
 
 	// What the pass over memory has learned for the one over storage.
-	limits        keyspace.Config
-	data, largest int64
+	limits keyspace.Config
+	data   int64
 }
 
 // answerUntilReplaced answers the pass of a view, if it has one for this node, and returns when the record has changed.
@@ -145,8 +145,9 @@ func (a *answer) sumMemory(ctx context.Context, r *verdict.Report, progress func
 		case s.err != nil:
 			return nil, s.err
 		case s.done:
-			r.Epoch, a.largest = sum.Epoch, s.largest
-			return tally.Sums(), nil
+			inconsistent, err := a.audit(ctx, sum, tally, func() { progress("", 1, 1) })
+			r.Epoch, r.Inconsistent = sum.Epoch, inconsistent
+			return tally.Sums(), err
 		case time.Since(bounded) > backlogGrace:
 			return nil, errors.New("large values changed faster than they could be read")
 		case s.begun:
@@ -167,10 +168,10 @@ func (a *answer) sumMemory(ctx context.Context, r *verdict.Report, progress func
 
 // step is the state of a checksum after one hold of the engine's lock.
 type step struct {
-	begun, done      bool
-	keys, total      int
-	largest, backlog int64
-	err              error
+	begun, done bool
+	keys, total int
+	backlog     int64
+	err         error
 }
 
 func takeStep(point *sumpoint.Point, sum *sumpoint.Sum) (s step) {
@@ -182,7 +183,7 @@ func takeStep(point *sumpoint.Point, sum *sumpoint.Sum) (s step) {
 	for began := time.Now(); !s.done && time.Since(began) < stepTime; {
 		_, s.done = c.Step(stepWork)
 	}
-	s.keys, s.total, s.largest = c.Progress()
+	s.keys, s.total, _ = c.Progress()
 	s.begun, s.backlog, s.err = true, c.Backlog(), sum.Err()
 	return s
 }

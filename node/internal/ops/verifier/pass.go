@@ -182,10 +182,13 @@ func (r *round) decide(ctx context.Context, c *comparison, p *verdict.Pass, repo
 			return fmt.Errorf("read the checksums of %s: %w", describe(party), err)
 		}
 		if c.sums, totals = append(c.sums, sums), append(totals, sums.Total()); party == verdict.StorageParty {
-			c.Storage = verdict.Storage{Compared: true, Snapshot: report.Snapshot}
+			c.Storage = verdict.Storage{Compared: true, Snapshot: report.Snapshot, Trusted: r.record.Trusts(report.Snapshot, c.Nodes[0])}
 		} else {
 			led := party == r.env.NodeID || report.LedUpTo > r.record.VerifiedSeq || r.record.Last.Disputes(party, report.Data)
 			c.Nodes = append(c.Nodes, verdict.Node{ID: party, Data: report.Data, Led: led})
+			if report.Inconsistent {
+				c.Inconsistent = append(c.Inconsistent, party)
+			}
 		}
 	}
 	c.Decide(totals)

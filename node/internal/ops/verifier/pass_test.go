@@ -45,3 +45,24 @@ func TestCheckReports(t *testing.T) {
 		}
 	}
 }
+
+// A node's memory is maxmemory / 0.7 + 100 MiB. The program may take all of those 100 MiB but the margin.
+func TestFullNodeHasTheMemoryToVerify(t *testing.T) {
+	for data := int64(100 << 20); data < 1<<40; data *= 2 {
+		if need, free := memoryNeed(data, false), data*10/7-data+memoryMargin; need > free {
+			t.Errorf("%d MiB of data need %d MiB, and leave %d MiB", data>>20, need>>20, free>>20)
+		}
+	}
+}
+
+func TestEntrySizes(t *testing.T) {
+	var s EntrySizes
+	for seq, size := range []int{0, 3 << 20, 90 << 20, 5 << 20, 1000} {
+		s.Note(uint64(seq), size)
+	}
+	for seq, want := range []int64{90 << 20, 90 << 20, 5 << 20, 0} {
+		if got := s.LargestAfter(uint64(seq)); got != want {
+			t.Errorf("after entry %d: %d", seq, got)
+		}
+	}
+}

@@ -25,19 +25,18 @@ const (
 	storageShare = 4
 	// longestWork bounds what counts as work between two pauses. The rest was probably a wait for S3.
 	longestWork = 500 * time.Millisecond
-	// valueCopies is how often the largest value may be in memory while it is rebuilt.
-	valueCopies = 3
 	// The work is given up when less than memoryMargin is free, which is checked at guardEvery.
-	memoryMargin = 32 << 20
+	memoryMargin = 16 << 20
 	guardEvery   = 50 * time.Millisecond
 	// outageGrace is how long the work waits for object storage.
 	outageGrace = 5 * time.Second
 )
 
-// memoryNeed estimates the free memory for rebuilding data from storage.
-func memoryNeed(data, largest int64, tempInMemory bool) int64 {
-	const buffers = 96 << 20
-	need := memoryMargin + min(2*data, buffers) + valueCopies*largest
+// memoryNeed estimates the free memory for rebuilding data from storage. Large values stay on disk, and take a small
+// share of their size. The rebuild itself asks for the memory of what it cannot divide.
+func memoryNeed(data int64, tempInMemory bool) int64 {
+	const buffers, share = 32 << 20, 16
+	need := memoryMargin + min(2*data, buffers) + data/share
 	if tempInMemory {
 		need += data + data/2
 	}
@@ -61,7 +60,8 @@ func (a *answer) sumStorage(ctx context.Context, r *verdict.Report, progress fun
 	if err := a.env.Outage(); err != nil {
 		return nil, err
 	}
-	if need, free := memoryNeed(a.data, a.largest, a.env.TempInMemory()), a.env.FreeMemory(); need > free {
+	need := memoryNeed(a.data, a.env.TempInMemory())
+	if free := a.env.FreeMemory(need); need > free {
 		return nil, fmt.Errorf("node %s needs %d MiB of free memory to read it, and has %d MiB", a.env.NodeID, need>>20, free>>20)
 	}
 	if spare := spareDisk(); spare < a.data {
@@ -76,7 +76,7 @@ func (a *answer) sumStorage(ctx context.Context, r *verdict.Report, progress fun
 	var tally *verdict.Tally
 	rested := time.Now()
 	progress("", 0, 0)
-	at, from, err := a.env.Storage().Tally(ctx, snapshot.TallyOptions{
+	at, from, err := a.env.Storage(a.hasRoom).Tally(ctx, snapshot.TallyOptions{
 		UpTo: a.pass.Seq, Limits: a.limits,
 		Begin: func() keyspace.Tally {
 			tally = verdict.NewTally(a.pass.Scope)
@@ -102,6 +102,12 @@ func (a *answer) sumStorage(ctx context.Context, r *verdict.Report, progress fun
 	return tally.Sums(), nil
 }
 
+// hasRoom implements snapshot.Options.HasRoom. It keeps the node within its size, also where no cgroup enforces that.
+func (a *answer) hasRoom(bytes int64) bool {
+	need := bytes + memoryMargin
+	return a.env.Room(need) >= need
+}
+
 // awaitEntry waits until the entry is committed and all nodes have begun there, so that storage is not read in vain.
 func (a *answer) awaitEntry(ctx context.Context) error {
 	err := a.await(ctx, 0, func(now *view) bool {
@@ -122,7 +128,7 @@ func (a *answer) awaitEntry(ctx context.Context) error {
 func (a *answer) guard(ctx context.Context) error {
 	for available := time.Now(); backoff.Sleep(ctx, guardEvery) == nil; {
 		switch outage := a.env.Outage(); {
-		case a.env.FreeMemory() < memoryMargin:
+		case a.env.FreeMemory(memoryMargin) < memoryMargin:
 			return fmt.Errorf("node %s ran out of free memory while reading it", a.env.NodeID)
 		case spareDisk() < 0:
 			return fmt.Errorf("node %s ran out of space in %s while reading it", a.env.NodeID, os.TempDir())

@@ -4,7 +4,7 @@
 // The primary, or a standby's leader, announces a pass in etcd with the seq of an entry: the last one if the shard
 // is idle, otherwise one a little ahead. If a node has already passed it, or the log does not get there, the primary
 // announces another. Each node computes the checksums of its data after that entry, in short steps between which the
-// data changes. One of them, the witness, then rebuilds the same data from storage.
+// data changes, and then audits its secondary structures. One of them, the witness, then rebuilds the same data from storage.
 //
 // A difference leads to further passes at later entries. They confirm it, and narrow it down to keys.
 package verifier
@@ -45,10 +45,11 @@ type Env struct {
 	Peers func() []etcdfence.NodeInfo // the shard's other nodes
 	Ring  *keyring.Ring
 
-	Storage      func() snapshot.Reader
+	Storage      func(hasRoom func(bytes int64) bool) snapshot.Reader
 	Outage       func() error // why object storage is unavailable, or nil
-	FreeMemory   func() int64
 	TempInMemory func() bool
+	// FreeMemory is that of the machine and the cgroup, and Room is that within GOMEMLIMIT. See memlimit.Reclaiming.
+	FreeMemory, Room func(need int64) int64
 }
 
 // Verifier answers passes (Run), and announces them while its node leads (Lead).

@@ -190,13 +190,18 @@ func (f *field) updateNumbers(g *generations, id uint32, old, next *value) {
 
 // addTerms indexes values[from:], and returns their terms.
 func (f *field) addTerms(x *Index, id uint32, values []string, from int) []uint32 {
+	return f.termsOf(x, values, from, func(term string) uint32 { return f.dictionary.add(&x.generations, term, id) })
+}
+
+// termsOf returns the numbers of the terms of values[from:].
+func (f *field) termsOf(x *Index, values []string, from int, number func(term string) uint32) []uint32 {
 	if f.NoIndex {
 		return nil
 	}
 	var numbers []uint32
 	add := func(term string) {
 		if term != "" || f.IndexEmpty {
-			numbers = append(numbers, f.dictionary.add(&x.generations, term, id))
+			numbers = append(numbers, number(term))
 		}
 	}
 	for i, s := range values[from:] {
