@@ -67,6 +67,7 @@ type config struct {
 	json         bool
 	sweep        *regexp.Regexp // selects the rows of the sweep; nil: no sweep
 	peak         *regexp.Regexp // selects the rows of peak memory; nil: none
+	hugeKey      *regexp.Regexp // selects the types of a huge key that is verified; nil: none
 	scale        float64        // multiplies the data of peak and churn
 	churn        time.Duration  // how long a node's data keeps changing at maxmemory; 0: not at all
 	vectors      int            // in the vector indexes; 0: they are not measured
@@ -160,6 +161,10 @@ func parseFlags(args []string, usage io.Writer) (config, error) {
 		c.peak, err = regexp.Compile("(?i)" + s)
 		return err
 	})
+	f.Func("huge-key", "measure verification and repair of one key of 192 MiB, for the types that match this `regexp` (. for all), in place of speed", func(s string) (err error) {
+		c.hugeKey, err = regexp.Compile("(?i)" + s)
+		return err
+	})
 	f.Func("fragmentation", "measure memory after scattered deletions in the kinds of data that match this `regexp` (. for all), in place of speed", func(s string) (err error) {
 		c.fragmentation, err = regexp.Compile("(?i)" + s)
 		return err
@@ -168,7 +173,7 @@ func parseFlags(args []string, usage io.Writer) (config, error) {
 		c.collections, err = regexp.Compile("(?i)" + s)
 		return err
 	})
-	f.Float64Var(&c.scale, "scale", 1, "multiplies the amount of data for -peak, -fragmentation, -collections and -churn")
+	f.Float64Var(&c.scale, "scale", 1, "multiplies the amount of data for -peak, -huge-key, -fragmentation, -collections and -churn")
 	f.DurationVar(&c.churn, "churn", 0, "measure the memory of a node at maxmemory while the types and sizes of its values change for so long (20m), in place of speed")
 	f.BoolVar(&c.json, "json", false, "compare JSON.GET with HGET, and the memory of documents with that of hashes, in place of the other commands")
 	f.IntVar(&c.vectors, "vectors", 0, "compare vector search over so many vectors (100000) with hnswlib and faiss, in place of speed")
@@ -244,7 +249,7 @@ func run(ctx context.Context, c config, out, progress io.Writer) error {
 		b.referee.left = c.repeat
 		writeHeader(ctx, out, b)
 		defer b.referee.write(out)
-		if c.memory || c.encrypted || c.fresh || c.scripts || c.sweep != nil || c.peak != nil || c.collections != nil || c.fragmentation != nil || c.churn > 0 || c.json || c.gcKeys+c.gcHashes+c.loadKeys+c.idle+c.vectors+c.verifyMB+len(c.starts)+len(c.snapshots)+len(c.search) > 0 || c.sustain > 0 {
+		if c.memory || c.encrypted || c.fresh || c.scripts || c.sweep != nil || c.peak != nil || c.hugeKey != nil || c.collections != nil || c.fragmentation != nil || c.churn > 0 || c.json || c.gcKeys+c.gcHashes+c.loadKeys+c.idle+c.vectors+c.verifyMB+len(c.starts)+len(c.snapshots)+len(c.search) > 0 || c.sustain > 0 {
 			return b.runData(ctx, h, c, out)
 		}
 		for _, part := range []struct {
@@ -364,6 +369,11 @@ func (b *bencher) runData(ctx context.Context, h *testenv.Program, c config, out
 	}
 	if c.sweep != nil {
 		if err := b.runSweep(ctx, h, c, out); err != nil {
+			return err
+		}
+	}
+	if c.hugeKey != nil {
+		if err := b.runHugeKey(ctx, h, c, out); err != nil {
 			return err
 		}
 	}
