@@ -3,7 +3,7 @@
 
 locals {
   gib             = 1024 * 1024 * 1024
-  head_limit      = 256 * 1024 * 1024 # of every managed shard
+  head_limit      = 256 * 1024 * 1024 # the default; if a parameter group raises it, set etcd_settings.quota_bytes
   quota_per_shard = 4 * local.head_limit
 
   etcd_default_quota     = max(8, coalesce(var.shards_per_etcd, 1)) * local.quota_per_shard
