@@ -88,7 +88,7 @@ type hugeKeyShard struct {
 func startHugeKeyShard(tb testenv.TB, bin string, size float64) *hugeKeyShard {
 	etcd, store := stores.StartEtcd(tb, 1, stores.EtcdOptions{}), stores.StartVersityGW(tb)
 	s := &hugeKeyShard{
-		tb: tb, bin: bin, flags: targetOf(bin, etcd, store).ClusterFlags(), store: store,
+		tb: tb, bin: bin, flags: targetOf(tb, bin, etcd, store).ClusterFlags(), store: store,
 		shard: etcdfence.Open(etcd.Client(tb), clusterName, 0, etcdfence.Options{}),
 	}
 	for _, id := range []string{"primary", "replica"} {

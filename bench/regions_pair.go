@@ -51,7 +51,7 @@ func startRegionStores(tb testenv.TB, bin string, requests *atomic.Int64) *regio
 		tb.Cleanup(counter.Close)
 		r.store.Endpoint = counter.URL
 	}
-	r.local = targetOf(bin, r.etcd, r.store)
+	r.local = targetOf(tb, bin, r.etcd, r.store)
 	remote, link := r.local.Remote(tb)
 	link.SetLatency(regionLatency)
 	link.SetInFlight(regionWindow / 2)

@@ -32,7 +32,7 @@ func onFirstCore(tb testenv.TB, c testenv.Command) testenv.Command {
 // runStorm kills the primary of many clients, with the nodes and the relay on one busy core.
 func runStorm(ctx context.Context, h *testenv.Program, c config, out io.Writer) error {
 	etcd, store := stores.StartEtcd(h, 1, stores.EtcdOptions{}), stores.StartVersityGW(h)
-	shard := &cluster.Cluster{T: h, Etcd: etcd, S3: store, Target: targetOf(c.redoubt, etcd, store)}
+	shard := &cluster.Cluster{T: h, Etcd: etcd, S3: store, Target: targetOf(h, c.redoubt, etcd, store)}
 	shard.Reconnect()
 	for i := range 3 {
 		n := shard.NewNode(h, cluster.NodeOptions{ID: fmt.Sprint("node-", i), Flags: c.nodeFlags})

@@ -163,7 +163,7 @@ func importFile(ctx context.Context, bin string, etcd *stores.Etcd, store *store
 	defer cancel()
 	output, code, err := testenv.Run(ctx, testenv.Command{
 		Name: "redoubt-import", Path: bin, Env: store.Env(), Forbid: testenv.RedoubtForbid,
-		Args: append([]string{"snapshot", "import", file, "--name", imported, "--temp-dir", filepath.Dir(file)}, targetOf(bin, etcd, store).ClusterFlags()...),
+		Args: append([]string{"snapshot", "import", file, "--name", imported, "--temp-dir", filepath.Dir(file)}, targetOf(h, bin, etcd, store).ClusterFlags()...),
 	})
 	if err != nil || code != 0 {
 		return errors.Join(fmt.Errorf("import: exit code %d\n%s", code, output), err)

@@ -117,7 +117,7 @@ func nodeCommand(tb testenv.TB, bin string, etcd *stores.Etcd, store *stores.S3,
 // nodeCommandAt is nodeCommand with the URLs of etcd's members.
 func nodeCommandAt(tb testenv.TB, bin string, etcd []string, store *stores.S3, more ...string) (c testenv.Command, addr, metrics string) {
 	metrics = testenv.FreeAddr(tb)
-	n := cluster.NewTarget(bin, clusterName, etcd, store).NewNode(tb, cluster.NodeOptions{
+	n := cluster.NewTarget(tb, bin, clusterName, etcd, store, cluster.Bare).NewNode(tb, cluster.NodeOptions{
 		ID: "bench-0", AZ: "az-a", Flags: append([]string{"--metrics-listen", metrics, "--log-level", "warn"}, more...),
 		Lease: etcdfence.DefaultLeaseTTL, // results are for default settings
 	})
@@ -125,8 +125,8 @@ func nodeCommandAt(tb testenv.TB, bin string, etcd []string, store *stores.S3, m
 }
 
 // targetOf is the cluster of nodeCommand.
-func targetOf(bin string, etcd *stores.Etcd, store *stores.S3) cluster.Target {
-	return cluster.NewTarget(bin, clusterName, etcd.Endpoints(), store)
+func targetOf(tb testenv.TB, bin string, etcd *stores.Etcd, store *stores.S3) cluster.Target {
+	return cluster.NewTarget(tb, bin, clusterName, etcd.Endpoints(), store, cluster.Bare)
 }
 
 func waitWritable(tb testenv.TB, s *server) {

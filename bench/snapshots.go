@@ -52,7 +52,7 @@ func (b *bencher) snapshotRows(ctx context.Context, h *testenv.Program, bin stri
 			return err
 		}
 		b.say("snapshots: creating it")
-		cmd := exec.CommandContext(ctx, bin, append([]string{"snapshot", "create", "--temp-dir", h.TempDir()}, targetOf(bin, etcd, store).ClusterFlags()...)...)
+		cmd := exec.CommandContext(ctx, bin, append([]string{"snapshot", "create", "--temp-dir", h.TempDir()}, targetOf(h, bin, etcd, store).ClusterFlags()...)...)
 		cmd.Env = append(os.Environ(), store.Env()...)
 		began := time.Now()
 		if said, err := cmd.CombinedOutput(); err != nil {

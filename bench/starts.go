@@ -69,7 +69,7 @@ func (b *bencher) startsRow(ctx context.Context, h *testenv.Program, bin string,
 	})
 	var handover []string
 	until("the replica leads", func(ctx context.Context) error {
-		said, _, err := testenv.Run(ctx, targetOf(bin, etcd, store).Command("failover"))
+		said, _, err := testenv.Run(ctx, targetOf(h, bin, etcd, store).Command("failover"))
 		if handover = regexp.MustCompile(`^bench-1 .* after ([^;]+);`).FindStringSubmatch(said); handover == nil {
 			return errors.Join(err, errors.New(said))
 		}

@@ -46,7 +46,7 @@ func (b *bencher) runVerify(ctx context.Context, h *testenv.Program, c config, o
 	}
 	setVerifying(h, node, false)
 	b.say("verification: a whole round")
-	cmd := exec.CommandContext(ctx, c.redoubt, append([]string{"verify"}, targetOf(c.redoubt, etcd, store).ClusterFlags()...)...)
+	cmd := exec.CommandContext(ctx, c.redoubt, append([]string{"verify"}, targetOf(h, c.redoubt, etcd, store).ClusterFlags()...)...)
 	cmd.Env = append(os.Environ(), store.Env()...)
 	began := time.Now()
 	if said, err := cmd.CombinedOutput(); err != nil {

@@ -41,7 +41,7 @@ func newBench(t *testing.T) *bench {
 	if err != nil {
 		t.Fatal(err)
 	}
-	b.target = cluster.NewTarget(testenv.Redoubt(t), "shop", b.etcd.Endpoints(), b.s3)
+	b.target = cluster.NewTarget(t, testenv.Redoubt(t), "shop", b.etcd.Endpoints(), b.s3, cluster.NoEncryption)
 	b.args = b.target.StoreFlags()
 	b.config = backup.Config{
 		Program: testenv.Redoubt(t), Args: b.args, Env: b.s3.Env(), Etcd: b.cli, TempDir: t.TempDir(),
@@ -64,7 +64,7 @@ func (b *bench) node(name string, args ...string) (*testenv.Process, *redis.Clie
 // awaitWrite sets a key as soon as a node accepts it.
 func (b *bench) awaitWrite(n *cluster.Node, key, value string) (*testenv.Process, *redis.Client) {
 	b.t.Helper()
-	db := redis.NewClient(&redis.Options{Addr: n.Addr, DisableIdentity: true})
+	db := b.target.Dial(n.Addr)
 	b.t.Cleanup(func() { _ = db.Close() })
 	must(b.t, n.Ready(time.Minute, func(ctx context.Context) error { return db.Set(ctx, key, value, 0).Err() }))
 	return n.Process, db

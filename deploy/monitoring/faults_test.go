@@ -34,7 +34,7 @@ type site struct {
 func newSite(t *testing.T, etcdArgs ...string) *site {
 	s := &site{t: t, tls: testenv.NewTLS(t), s3: stores.StartVersityGW(t)}
 	s.etcd = stores.StartEtcd(t, 1, stores.EtcdOptions{TLS: s.tls, Mutual: true, Args: etcdArgs})
-	s.target = cluster.NewTarget(testenv.Redoubt(t), "shop", s.etcd.Endpoints(), s.s3)
+	s.target = cluster.NewTarget(t, testenv.Redoubt(t), "shop", s.etcd.Endpoints(), s.s3, cluster.Bare)
 	s.target.StoreURL, s.target.Forbid = s.s3.URL("data"), []string{"sesame"}
 	// The lease is long so that a busy machine makes no failover of its own.
 	s.config = s.tls.Write("node.yaml", fmt.Appendf(nil, `{cluster: shop, etcd: %q, store: %q, store-endpoint: %q, store-path-style: true,

@@ -115,7 +115,7 @@ type source struct {
 }
 
 func startSource(t *testing.T, nodes int) *source {
-	s := &source{Cluster: cluster.Start(t, "shop", 1), t: t, port: testenv.FreePorts(t, 2)}
+	s := &source{Cluster: cluster.Start(t, "shop", 1, cluster.Bare), t: t, port: testenv.FreePorts(t, 2)}
 	s.AddNodes(nodes, cluster.NodeOptions{Flags: []string{"--segment-age", "1s"}})
 	return s
 }

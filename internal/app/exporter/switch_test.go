@@ -235,7 +235,7 @@ func TestSnapshotAfterASwitch(t *testing.T) {
 	s.primary().await("EXPORT STATUS", "host:1")
 	s.primary().refuses("INCR k", "EXPORTING")
 
-	copied := cluster.New(t, "copy", s.Etcd, s.S3)
+	copied := cluster.New(t, "copy", s.Etcd, s.S3, cluster.Bare)
 	copied.StoreURL = s.StoreURL
 	copied.Run("snapshot", "import", "--from-cluster", s.Name, "--from-snapshot", "last")
 	copied.AddNodes(1, cluster.NodeOptions{})

@@ -35,7 +35,7 @@ func newSite(t *testing.T) *site {
 }
 
 func (s *site) target(t *testing.T, name string) cluster.Target {
-	return cluster.NewTarget(testenv.Redoubt(t), name, s.etcd.Endpoints(), s.s3)
+	return cluster.NewTarget(t, testenv.Redoubt(t), name, s.etcd.Endpoints(), s.s3, cluster.Plain, cluster.NoMaxMemory)
 }
 
 // peer is a server that a test talks to.

@@ -68,7 +68,7 @@ func TestProof(t *testing.T) {
 	seed := testenv.Seed(t, 1)
 	t.Log("seed", seed)
 	rng := rand.New(rand.NewPCG(seed, 0))
-	c := cluster.New(t, "proof", s.etcd, s.s3)
+	c := cluster.New(t, "proof", s.etcd, s.s3, cluster.Plain, cluster.NoMaxMemory)
 	nodes := []*peer{peerOf(t, c.StartNode(cluster.NodeOptions{})), peerOf(t, c.StartNode(cluster.NodeOptions{}))}
 	primary := func() *peer {
 		for _, n := range nodes {

@@ -1,7 +1,6 @@
 package clients
 
 import (
-	"crypto/sha256"
 	"fmt"
 	"testing"
 
@@ -12,8 +11,8 @@ import (
 // Who applications are, and the shard's cluster.
 const (
 	clusterName = "shop"
-	username    = "app"
-	password    = "a secret"
+	username    = cluster.Username
+	password    = cluster.Password
 )
 
 // testCluster is one shard on three nodes, which serve in clear and over TLS.
@@ -31,10 +30,8 @@ func startCluster(t *testing.T) *testCluster {
 // startClusterOf is startCluster with another version, lease or flags.
 func startClusterOf(t *testing.T, o cluster.NodeOptions) *testCluster {
 	t.Helper()
-	c := &testCluster{cluster.Start(t, clusterName, 3), t, testenv.NewTLS(t)}
-	c.Username, c.Password = username, password
-	users := c.tls.Write("users.acl", fmt.Appendf(nil, "user default off\nuser %s on ~* &* +@all #%x\n", username, sha256.Sum256([]byte(password))))
-	o.TLS, o.PrimaryPort, o.SentinelPort, o.Flags = c.tls, true, true, append([]string{"--aclfile", users}, o.Flags...)
+	c := &testCluster{cluster.Start(t, clusterName, 3, cluster.NoTLS), t, testenv.NewTLS(t)}
+	o.TLS, o.PrimaryPort, o.SentinelPort = c.tls, true, true
 	for range 3 {
 		c.StartNode(o)
 	}

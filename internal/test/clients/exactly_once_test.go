@@ -26,16 +26,16 @@ func startRelayed(t *testing.T) (*testCluster, int) {
 	}
 	t.Parallel()
 	c := startCluster(t)
-	port, metrics := startSidecar(t, c)
+	sidecar := c.StartSidecar()
 	t.Cleanup(func() {
-		resp, err := http.Get(metrics)
+		resp, err := http.Get(sidecar.MetricsURL)
 		must(t, err)
 		defer resp.Body.Close()
 		text, err := io.ReadAll(resp.Body)
 		must(t, err)
 		t.Logf("the relay's connections: %s", regexp.MustCompile(`(?m)^redoubt_forwarded_(resumed|closed)_total\S* [1-9].*`).FindAll(text, -1))
 	})
-	return c, port
+	return c, sidecar.Port
 }
 
 // crashes kills the primary once per round, as under an agent, and calls progress after each failover.
@@ -109,6 +109,7 @@ func TestCrashesAreInvisibleToJobs(t *testing.T) {
 	s := jobSettings{
 		endpoint: endpoint{"127.0.0.1", port}, Username: username, Password: password,
 		Stop: filepath.Join(dir, "stop"), Slow: filepath.Join(dir, "slow"), Kinds: []string{jobNow}, PauseMs: pauseMs, Defaults: true,
+		Sizes: append([]int{100, 16_000, 20_000, 70_000, 400_000}, make([]int, 200)...), // mostly empty, to keep a long run's log small
 	}
 	must(t, os.WriteFile(s.Slow, nil, 0o600))
 	python := testenv.Tool(t, "python3")

@@ -41,9 +41,9 @@ func TestFailoverTimes(t *testing.T) {
 	}
 	c := startClusterOf(t, cluster.NodeOptions{Lease: etcdfence.DefaultLeaseTTL})
 	rng := rand.New(rand.NewPCG(testenv.Seed(t, 1), 0))
-	sidecar, _ := startSidecar(t, c)
+	sidecar := c.StartSidecar().Port
 	var groups [][]*app // by relay
-	for _, port := range []int{sidecar, startManagedRelay(t, c, testenv.Redoubt(t))} {
+	for _, port := range []int{sidecar, c.StartRelay(c.Program).Port} {
 		groups = append(groups, startCounters(t, port, pauseMs))
 	}
 	apps := slices.Concat(groups...)

@@ -38,6 +38,8 @@ type jobSettings struct {
 	Defaults bool `json:"defaults"`
 	// Slow is a file. While it exists, each job takes a moment, so that a backlog builds up.
 	Slow string `json:"slow"`
+	// Sizes are the bytes of payload that Sidekiq's and Celery's jobs have in turn. Those two take a job with a plain BRPOP.
+	Sizes []int `json:"sizes,omitempty"`
 }
 
 // queue is an application with a framework for jobs.

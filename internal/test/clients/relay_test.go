@@ -7,9 +7,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/redis/go-redis/v9"
-
-	"github.com/redoubtdb/redoubt/control/fleet"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 	holder "github.com/redoubtdb/redoubt/node/endpoint"
 )
@@ -56,29 +53,4 @@ func startRelay(t *testing.T, c *testCluster, id string) int {
 		return nil
 	})
 	return port
-}
-
-// startSidecar starts a relay that knows only the nodes, and returns its port and the URL of its metrics.
-func startSidecar(t *testing.T, c *testCluster) (port int, metrics string) {
-	port, metrics = testenv.FreePort(t), testenv.FreeAddr(t)
-	runRelay(t, testenv.Redoubt(t), port, "--nodes", strings.Join(c.Addrs(), ","), "--listen", local(port), "--metrics-listen", metrics)
-	return port, "http://" + metrics + "/metrics"
-}
-
-// startManagedRelay starts `redoubt relay` as an agent does, and returns its primary port.
-func startManagedRelay(t *testing.T, c *testCluster, program string) int {
-	port := testenv.FreePorts(t, 2)
-	must(t, fleet.Open(c.Client, fleet.Options{}).SetEndpoint(t.Context(), nil, clusterName, &fleet.Endpoint{PrimaryPort: port, ReaderPort: port + 1}))
-	runRelay(t, program, port, "--host-id", "host", "--bind", "127.0.0.1", "--etcd", strings.Join(c.Etcd.Endpoints(), ","))
-	return port
-}
-
-// runRelay starts `redoubt relay`, and waits until its port reaches the primary.
-func runRelay(t *testing.T, program string, port int, flags ...string) {
-	p := testenv.Start(t, testenv.Command{Name: "relay", Path: program, Args: append([]string{"relay"}, flags...), Forbid: testenv.RedoubtForbid})
-	must(t, p.Ready(time.Minute, func(ctx context.Context) error {
-		db := redis.NewClient(&redis.Options{Addr: local(port), Username: username, Password: password, MaxRetries: -1, DialerRetries: 1})
-		defer db.Close()
-		return db.Ping(ctx).Err()
-	}))
 }

@@ -150,7 +150,7 @@ func TestCrashesAreInvisibleToMostPublishers(t *testing.T) {
 	for _, resume := range []string{"yes", "no"} {
 		t.Run("resume-connections="+resume, func(t *testing.T) {
 			c := startClusterOf(t, cluster.NodeOptions{Flags: []string{"--resume-connections=" + resume}})
-			port, _ := startSidecar(t, c)
+			port := c.StartSidecar().Port
 			s := jobsAt(t, port)
 			s.Prefix = "n"
 			q := startQueue(t, "ioredis", s, [][]string{{testenv.Tool(t, "node"), "publisher.js"}})

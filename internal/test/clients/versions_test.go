@@ -17,7 +17,7 @@ func TestRelayAndNodesOfDifferentVersions(t *testing.T) {
 	for _, v := range []struct{ name, relay, nodes string }{{"old relay", old, current}, {"old nodes", current, old}} {
 		t.Run(v.name, func(t *testing.T) {
 			c := startClusterOf(t, cluster.NodeOptions{Program: v.nodes, Lease: time.Hour}) // only the test ends a term
-			addr := local(startManagedRelay(t, c, v.relay))
+			addr := c.StartRelay(v.relay).Addr
 			connect := func() *commandtest.Talker {
 				client := commandtest.Whisper(t, addr)
 				client.Expect([2]string{fmt.Sprintf("AUTH %s %q", username, password), "+OK"}, [2]string{"SELECT 3", "+OK"})
@@ -79,7 +79,7 @@ func resumeAcrossVersions(t *testing.T, old string, oldKeeps bool) {
 				c.PrimaryOtherThan(from)
 			}
 			planned(a)
-			port := startManagedRelay(t, c, relay)
+			port := c.StartRelay(relay).Port
 			reader, writer, counter := startCachingClient(t, port), startCachingClient(t, port), commandtest.Whisper(t, local(port))
 			counter.Expect([2]string{fmt.Sprintf("AUTH %s %q", username, password), "+OK"})
 			for i, step := range []struct {

@@ -23,33 +23,31 @@ type Cluster struct {
 	Shard  *etcdfence.Shard // shard 0
 	Nodes  []*Node
 
-	Username, Password string // that Dial logs in with
-
-	tls *testenv.TLS
+	endpoint *Relay // see Endpoints
 }
 
 // New returns a cluster of the current program on existing stores. It has no nodes yet.
-func New(t testenv.TB, name string, etcd *stores.Etcd, s3 *stores.S3) *Cluster {
+func New(t testenv.TB, name string, etcd *stores.Etcd, s3 *stores.S3, without ...OptOut) *Cluster {
 	t.Helper()
-	c := &Cluster{T: t, Etcd: etcd, S3: s3, Target: NewTarget(testenv.Redoubt(t), name, etcd.Endpoints(), s3)}
+	c := &Cluster{T: t, Etcd: etcd, S3: s3, Target: NewTarget(t, testenv.Redoubt(t), name, etcd.Endpoints(), s3, without...)}
 	c.Reconnect()
 	return c
 }
 
 // Start is New on stores of its own.
-func Start(t testenv.TB, name string, etcdMembers int) *Cluster {
+func Start(t testenv.TB, name string, etcdMembers int, without ...OptOut) *Cluster {
 	t.Helper()
-	return New(t, name, stores.StartEtcd(t, etcdMembers, stores.EtcdOptions{}), stores.StartVersityGW(t))
+	return New(t, name, stores.StartEtcd(t, etcdMembers, stores.EtcdOptions{}), stores.StartVersityGW(t), without...)
 }
 
 // EtcdUser is the name in the certificate that the processes of StartTLS present to etcd.
 const EtcdUser = "node-to-etcd"
 
-// StartTLS is Start with TLS on every connection. etcd and the nodes of StartNode require client certificates.
+// StartTLS is Start with TLS on every connection. etcd and the nodes require client certificates. It has no relay.
 func StartTLS(t testenv.TB, name string, etcdMembers int, ca *testenv.TLS) *Cluster {
 	t.Helper()
-	c := New(t, name, stores.StartEtcd(t, etcdMembers, stores.EtcdOptions{TLS: ca, Mutual: true}), stores.StartVersityGWTLS(t, ca))
-	c.tls, c.Flags = ca, append(EtcdLogin(ca, EtcdUser), "--store-ca", ca.CAFile)
+	c := New(t, name, stores.StartEtcd(t, etcdMembers, stores.EtcdOptions{TLS: ca, Mutual: true}), stores.StartVersityGWTLS(t, ca), NoRelay)
+	c.TLS, c.mutual, c.Flags = ca, true, append(EtcdLogin(ca, EtcdUser), "--store-ca", ca.CAFile)
 	return c
 }
 
@@ -66,9 +64,6 @@ func (c *Cluster) StartNode(o NodeOptions) *Node {
 	c.T.Helper()
 	i := len(c.Nodes)
 	o.ID, o.AZ = cmp.Or(o.ID, fmt.Sprint("node-", i)), cmp.Or(o.AZ, string(rune('a'+i)))
-	if c.tls != nil {
-		o.TLS, o.TLSOnly = c.tls, true
-	}
 	n := c.NewNode(c.T, o).Start()
 	c.Nodes = append(c.Nodes, n)
 	return n

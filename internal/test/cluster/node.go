@@ -14,7 +14,7 @@ import (
 // LongLease outlasts the stalls of a busy machine.
 const LongLease = 20 * time.Second
 
-// NodeOptions describe a node. The zero value is a standalone node with one plain port.
+// NodeOptions describe a node. The zero value is a standalone node with one port.
 type NodeOptions struct {
 	ID      string // "": node-0
 	AZ      string
@@ -28,8 +28,7 @@ type NodeOptions struct {
 	S3Endpoint string
 
 	Addr         string       // "": a free port
-	TLS          *testenv.TLS // adds a TLS port, which asks for no client certificate
-	TLSOnly      bool         // with TLS: Addr is the TLS port, and requires a client certificate
+	TLS          *testenv.TLS // with NoTLS: adds a TLS port to the plain one
 	PrimaryPort  bool
 	SentinelPort bool
 
@@ -47,7 +46,8 @@ type Node struct {
 	// Each of these is empty unless its option was set.
 	TLSAddr, PrimaryAddr, SentinelAddr string
 
-	t testenv.TB
+	t     testenv.TB
+	setup Setup
 }
 
 // NewNode prepares a node without starting it.
@@ -58,7 +58,7 @@ func (g Target) NewNode(t testenv.TB, o NodeOptions) *Node {
 	if o.EtcdURLs != nil {
 		g.EtcdURLs = o.EtcdURLs
 	}
-	n := &Node{t: t, ID: cmp.Or(o.ID, "node-0"), Shard: o.Shard}
+	n := &Node{t: t, setup: g.Setup, ID: cmp.Or(o.ID, "node-0"), Shard: o.Shard}
 	args := []string{
 		"node", "--node-id", n.ID, "--shard", strconv.Itoa(o.Shard), "--lease-ttl", cmp.Or(o.Lease, LongLease).String(),
 		"--enable-debug-command", "local", "--log-level", "info",
@@ -69,7 +69,7 @@ func (g Target) NewNode(t testenv.TB, o NodeOptions) *Node {
 	if o.Sharded {
 		args = append(args, "--cluster-enabled")
 	}
-	n.Command = g.BareCommand(n.ID, slices.Concat(args, n.choosePorts(o), g.ClusterFlags(), o.Flags)...)
+	n.Command = g.BareCommand(n.ID, slices.Concat(args, n.choosePorts(o), g.nodeFlags(), g.ClusterFlags(), o.Flags)...)
 	return n
 }
 
@@ -78,13 +78,16 @@ func (n *Node) choosePorts(o NodeOptions) (flags []string) {
 	if n.Addr = o.Addr; n.Addr == "" {
 		n.Addr = testenv.FreeAddr(n.t)
 	}
-	switch {
-	case o.TLS == nil:
-		flags = []string{"--listen", n.Addr}
-	case o.TLSOnly:
-		n.TLSAddr, flags = n.Addr, []string{"--listen", local(0), "--tls-ca-cert-file", o.TLS.CAFile}
-	default:
-		n.TLSAddr, flags = testenv.FreeAddr(n.t), []string{"--listen", n.Addr, "--tls-auth-clients", "no"}
+	flags = []string{"--listen", n.Addr}
+	if n.setup.TLS != nil {
+		o.TLS, n.TLSAddr, flags = n.setup.TLS, n.Addr, []string{"--listen", local(0)}
+	} else if o.TLS != nil {
+		n.TLSAddr = testenv.FreeAddr(n.t)
+	}
+	if n.setup.mutual {
+		flags = append(flags, "--tls-ca-cert-file", o.TLS.CAFile)
+	} else if o.TLS != nil {
+		flags = append(flags, "--tls-auth-clients", "no")
 	}
 	if _, port, ok := strings.Cut(n.TLSAddr, ":"); ok {
 		flags = append(flags, "--tls-port", port, "--tls-cert-file", o.TLS.CertFile, "--tls-key-file", o.TLS.KeyFile)
@@ -115,9 +118,14 @@ func (n *Node) StartAs(program string, env ...string) {
 	n.Process = testenv.Start(n.t, c)
 }
 
-// AwaitListening waits until the node's plain port answers PING, whatever its role.
+// AwaitListening waits until the node answers PING, whatever its role.
 func (n *Node) AwaitListening() *Node {
 	n.t.Helper()
-	must(n.t, n.Ready(Patience, func(ctx context.Context) error { return testenv.PingRedis(ctx, n.Addr) }))
+	must(n.t, n.Ready(Patience, func(ctx context.Context) error {
+		if n.setup.TLS != nil {
+			return n.setup.ping(ctx, n.Addr)
+		}
+		return testenv.PingRedis(ctx, n.Addr) // needs no password, which the test may have set
+	}))
 	return n
 }

@@ -20,27 +20,6 @@ func (c *Cluster) Addrs() (all []string) {
 	return all
 }
 
-// replyTimeout lets a client outwait any stall that its primary survives.
-const replyTimeout = LongLease
-
-// ClientOptions describe a client with one connection that sends each command once, so its outcome is known.
-func ClientOptions(addr string) *redis.Options {
-	return &redis.Options{
-		Addr: addr, MaxRetries: -1, DialTimeout: replyTimeout, ReadTimeout: replyTimeout,
-		WriteTimeout: replyTimeout, DisableIdentity: true, PoolSize: 1,
-	}
-}
-
-// Dial returns a client with ClientOptions, and the cluster's login and TLS. The caller closes it.
-func (c *Cluster) Dial(addr string) *redis.Client {
-	o := ClientOptions(addr)
-	o.Username, o.Password = c.Username, c.Password
-	if c.tls != nil {
-		o.TLSConfig = c.tls.Client()
-	}
-	return redis.NewClient(o)
-}
-
 // AwaitServing waits until a node of a standalone cluster has loaded its data, and the cluster has a primary.
 func (c *Cluster) AwaitServing(n *Node) {
 	c.T.Helper()

@@ -10,6 +10,7 @@ import (
 
 // Target is what a redoubt process needs to find a cluster. A change affects only later processes.
 type Target struct {
+	Setup
 	Program  string
 	Name     string // of the cluster
 	EtcdURLs []string
@@ -20,9 +21,11 @@ type Target struct {
 	Forbid   []string // additional text that no process may print
 }
 
-// NewTarget returns a cluster that is stored under the prefix "redoubt" of the server's bucket.
-func NewTarget(program, name string, etcd []string, s3 *stores.S3) Target {
-	return Target{Program: program, Name: name, EtcdURLs: etcd, StoreURL: s3.URL("redoubt"), Access: s3.S3Access}
+// NewTarget returns a cluster that is stored under the prefix "redoubt" of the server's bucket. It is set up
+// like an installed cluster, except for what the test opts out of.
+func NewTarget(t testenv.TB, program, name string, etcd []string, s3 *stores.S3, without ...OptOut) Target {
+	t.Helper()
+	return Target{Setup: newSetup(t, without), Program: program, Name: name, EtcdURLs: etcd, StoreURL: s3.URL("redoubt"), Access: s3.S3Access}
 }
 
 // Named returns another cluster on the same stores.
@@ -57,7 +60,7 @@ func (g Target) Command(args ...string) testenv.Command {
 
 // BareCommand returns a named command with the target's program and environment, and no flags added.
 func (g Target) BareCommand(name string, args ...string) testenv.Command {
-	c := Command(g.Program, slices.Concat(g.Access.Env(), g.Env), args...)
+	c := Command(g.Program, slices.Concat(g.Access.Env(), g.env(), g.Env), args...)
 	c.Name, c.Forbid = name, append(c.Forbid, g.Forbid...)
 	return c
 }

@@ -71,7 +71,7 @@ func startHostsOn(t *testing.T, etcd *stores.Etcd, env []string, n int, nodeConf
 }
 
 func (h *hosts) target() cluster.Target {
-	g := cluster.NewTarget(testenv.Redoubt(h.t), clusterName, h.etcd.Endpoints(), h.s3)
+	g := cluster.NewTarget(h.t, testenv.Redoubt(h.t), clusterName, h.etcd.Endpoints(), h.s3, cluster.Bare)
 	g.Env = h.env
 	return g
 }

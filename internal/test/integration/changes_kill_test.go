@@ -59,9 +59,9 @@ func (h *countingHook) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 }
 
 // countOn raises the keys a and b together, on whichever node takes it, and notes what was acknowledged.
-func countOn(ctx context.Context, addrs []string, acked *atomic.Int64) {
+func (c *testCluster) countOn(ctx context.Context, addrs []string, acked *atomic.Int64) {
 	for i := 0; ctx.Err() == nil; i++ {
-		db := dial(addrs[i%len(addrs)])
+		db := c.Dial(addrs[i%len(addrs)])
 		for backoff.Sleep(ctx, 5*time.Millisecond) == nil {
 			replies, err := db.Pipelined(ctx, func(p redis.Pipeliner) error {
 				for range 3 {
@@ -159,7 +159,7 @@ func TestChangesThroughKills(t *testing.T) {
 	defer writing.Wait()
 	ctx, stop := context.WithCancel(t.Context())
 	defer stop()
-	writing.Go(func() { countOn(ctx, c.Addrs(), &acked) })
+	writing.Go(func() { c.countOn(ctx, c.Addrs(), &acked) })
 	arrived(1)
 	rng := seeded(t, 0)
 	for range testenv.Rounds(t, 1) {
@@ -172,7 +172,7 @@ func TestChangesThroughKills(t *testing.T) {
 	writing.Wait()
 	var final, rows int64
 	testenv.Eventually(t, 2*time.Minute, "the table to equal the node", func(ctx context.Context) (err error) {
-		final, err = dialPatiently(t, c.Primary().Addr).Get(ctx, "a").Int64()
+		final, err = dialPatiently(t, c.Setup, c.Primary().Addr).Get(ctx, "a").Int64()
 		if err = errors.Join(err, query(`SELECT count(*) FROM redoubt_changes`, &rows)); err == nil && (rows != 2*final || final < acked.Load()) {
 			err = fmt.Errorf("%d rows of %d changes, %d acknowledged", rows, final, acked.Load())
 		}

@@ -15,7 +15,6 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/redoubtdb/redoubt/internal/test/cluster"
-	"github.com/redoubtdb/redoubt/internal/test/keytest"
 	"github.com/redoubtdb/redoubt/internal/test/logtest"
 	"github.com/redoubtdb/redoubt/internal/test/stores"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
@@ -45,7 +44,6 @@ func (p *printedBytes) UnmarshalJSON(b []byte) error {
 // startChanging is an encrypted cluster that seals often. Its etcd has one member: no fault of that is tried.
 func startChanging(t *testing.T, nodes int, args ...string) *testCluster {
 	c := newCluster(t, stores.StartEtcd(t, 1, stores.EtcdOptions{}), stores.StartVersityGW(t))
-	c.Env = []string{"REDOUBT_ENCRYPTION_KEY=" + keytest.File(t)}
 	c.AddNodes(nodes, cluster.NodeOptions{Flags: append(args, "--segment-age", "200ms")})
 	return c
 }
@@ -64,8 +62,8 @@ func (c *testCluster) printedChanges(args ...string) (all []printedChange) {
 	return all
 }
 
-func dialPatiently(t *testing.T, addr string) *redis.Client {
-	o := cluster.ClientOptions(addr)
+func dialPatiently(t *testing.T, setup cluster.Setup, addr string) *redis.Client {
+	o := setup.ClientOptions(addr)
 	o.DialTimeout, o.ReadTimeout, o.WriteTimeout, o.ClientName = time.Minute, time.Minute, time.Minute, "app"
 	db := redis.NewClient(o)
 	t.Cleanup(func() { db.Close() })
@@ -99,7 +97,7 @@ func writeAnything(t *testing.T, db *redis.Client, rng *rand.Rand, n int) {
 func TestChangesReplayedIntoRedis(t *testing.T) {
 	t.Parallel()
 	c, ctx, rng := startChanging(t, 1, "--lease-ttl", "30s"), t.Context(), seeded(t, 0)
-	db, other := dialPatiently(t, c.Nodes[0].Addr), dialPatiently(t, testenv.StartRedis(t).Addr)
+	db, other := dialPatiently(t, c.Setup, c.Nodes[0].Addr), dialPatiently(t, cluster.Setup{}, testenv.StartRedis(t).Addr)
 	logtest.Must(t, db.FunctionLoad(ctx, "#!lua name=lib\nredis.register_function('f', function() return 1 end)").Err())
 	writes := 300 * testenv.Rounds(t, 5)
 	writeAnything(t, db, rng, writes)
@@ -133,7 +131,7 @@ func TestChangesReplayedIntoRedis(t *testing.T) {
 func TestHistorySaysWho(t *testing.T) {
 	t.Parallel()
 	c, ctx := startChanging(t, 1, "--lease-ttl", "30s"), t.Context()
-	db := dialPatiently(t, c.Nodes[0].Addr)
+	db := dialPatiently(t, c.Setup, c.Nodes[0].Addr)
 	gone := func(ctx context.Context) error {
 		if n, err := db.Exists(ctx, "k\n").Result(); err != nil || n > 0 {
 			return fmt.Errorf("%d keys, %v", n, err)
@@ -144,7 +142,7 @@ func TestHistorySaysWho(t *testing.T) {
 	testenv.Eventually(t, time.Minute, "expiry", gone)
 	logtest.Must(t, errors.Join(db.Set(ctx, "a", "2", 0).Err(), db.Rename(ctx, "a", "k\n").Err(), db.Do(ctx, "CONFIG", "SET", "maxmemory-policy", "allkeys-lru", "maxmemory", "1").Err()))
 	testenv.Eventually(t, time.Minute, "eviction", gone)
-	const line, byApp = `\S+Z \d+ \[0\] `, `  # by user default from 127.0.0.1:\d+, client app\n`
+	const line, byApp = `\S+Z \d+ \[0\] `, `  # by user app from 127.0.0.1:\d+, client app\n`
 	want := regexp.MustCompile(`^--since "2d" means \S+.*\n` + line + `SET "k\\n" 1 PXAT \d+` + byApp + line + `DEL "k\\n"  # by expiry\n` + line + `RENAME a "k\\n"` + byApp + line + `DEL "k\\n"  # by eviction\n$`)
 	if out, code := c.Try("history", "--escaped", `k\n`, "--since", "2d"); code != 0 || !want.MatchString(out) {
 		t.Errorf("exit code %d:\n%s", code, out)

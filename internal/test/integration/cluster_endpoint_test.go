@@ -20,7 +20,7 @@ import (
 // Clients of the nodes' cluster endpoint and of a relay's are sent to ports of their own kind, plain or TLS.
 func TestClusterEndpointsWithAndWithoutTLS(t *testing.T) {
 	t.Parallel()
-	c, ca := newCluster(t, stores.StartEtcd(t, 1, stores.EtcdOptions{}), stores.StartVersityGW(t)), testenv.NewTLS(t)
+	c, ca := newCluster(t, stores.StartEtcd(t, 1, stores.EtcdOptions{}), stores.StartVersityGW(t), cluster.Plain), testenv.NewTLS(t)
 	_, err := etcdfence.OpenCluster(c.Client, clusterName, etcdfence.Options{}).CreateTopology(t.Context(), 2)
 	must(t, err)
 	shared, plainRelay, tlsRelay := testenv.FreePort(t), testenv.FreePort(t), testenv.FreePort(t)

@@ -13,6 +13,7 @@ import (
 	"github.com/redoubtdb/redoubt/internal/test/cluster"
 	"github.com/redoubtdb/redoubt/internal/test/stores"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
+	"github.com/redoubtdb/redoubt/node/command/commandtest"
 )
 
 const clusterName = "it"
@@ -24,18 +25,25 @@ type testCluster struct {
 }
 
 // startCluster starts a standalone cluster on three etcd members. Its first node is the primary.
-func startCluster(t *testing.T, nodes int, o cluster.NodeOptions) *testCluster {
+func startCluster(t *testing.T, nodes int, o cluster.NodeOptions, without ...cluster.OptOut) *testCluster {
 	t.Helper()
-	c := &testCluster{cluster.Start(t, clusterName, 3), t}
+	c := &testCluster{cluster.Start(t, clusterName, 3, without...), t}
 	c.AddNodes(nodes, o)
 	return c
 }
 
 // newCluster is a cluster without nodes.
-func newCluster(t *testing.T, etcd *stores.Etcd, s3 *stores.S3) *testCluster {
-	return &testCluster{cluster.New(t, clusterName, etcd, s3), t}
+func newCluster(t *testing.T, etcd *stores.Etcd, s3 *stores.S3, without ...cluster.OptOut) *testCluster {
+	return &testCluster{cluster.New(t, clusterName, etcd, s3, without...), t}
 }
 
+// talk connects with the cluster's login and TLS, until the end of the test.
+func (c *testCluster) talk(addr string) *commandtest.Talker {
+	c.t.Helper()
+	return commandtest.Dialer{Dial: c.DialContext}.Talk(c.t, addr)
+}
+
+// dial connects without a login or TLS.
 func dial(addr string) *redis.Client { return redis.NewClient(cluster.ClientOptions(addr)) }
 
 // seeded returns one of the test's independent random streams.

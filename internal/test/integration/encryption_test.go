@@ -24,6 +24,7 @@ import (
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 )
 
+// These tests opt out of the launcher's master key, and pass their own with keyFlag.
 const keyFlag = "--encryption-key"
 
 var sealSoon = []string{"--segment-age", "100ms"}
@@ -51,7 +52,7 @@ func filesWith(t *testing.T, text string) (found []string) {
 func (c *testCluster) writeSecret() string {
 	c.t.Helper()
 	secret, ctx := rand.Text(), c.t.Context()
-	db := dial(c.Primary().Addr)
+	db := c.Dial(c.Primary().Addr)
 	defer db.Close()
 	must(c.t, db.Do(ctx, "CLIENT", "SETNAME", secret).Err())
 	must(c.t, db.Set(ctx, secret, secret, 0).Err())
@@ -98,7 +99,7 @@ func (c *testCluster) endsWith(m *cluster.Node, args []string, want string) {
 func (c *testCluster) verify(ws *writers) {
 	c.t.Helper()
 	ws.end()
-	db := dial(c.Primary().Addr)
+	db := c.Dial(c.Primary().Addr)
 	defer db.Close()
 	ws.verify(db)
 	c.sameEverywhere()
@@ -109,7 +110,7 @@ func TestNothingIsStoredInPlainText(t *testing.T) {
 	t.Parallel()
 	key := keytest.File(t)
 	flags := append([]string{keyFlag, key, "--encrypt-snapshots"}, sealSoon...)
-	c := startCluster(t, 1, cluster.NodeOptions{Flags: flags})
+	c := startCluster(t, 1, cluster.NodeOptions{Flags: flags}, cluster.NoEncryption)
 	first := c.writeSecret()
 	c.Run("snapshot", "create", "--name", "s", keyFlag, key, "--temp-dir", t.TempDir()) // encrypted, as the nodes' are
 	second := c.writeSecret()
@@ -119,7 +120,7 @@ func TestNothingIsStoredInPlainText(t *testing.T) {
 		}
 	}
 
-	if out := c.Run("wal", "cat", "--to", "2", "--origins", keyFlag, key); !strings.Contains(out, "# by user default from 127.0.0.1:") ||
+	if out := c.Run("wal", "cat", "--to", "2", "--origins", keyFlag, key); !strings.Contains(out, "# by user app from 127.0.0.1:") ||
 		!strings.Contains(out, ", client "+first+"\n[0] set "+first) {
 		t.Errorf("wal cat:\n%s", out)
 	}
@@ -142,7 +143,7 @@ func TestNothingIsStoredInPlainText(t *testing.T) {
 	// etcd is lost.
 	want := c.digest(c.Nodes[0], 0)
 	c.Crash(c.Nodes...)
-	c = newCluster(t, stores.StartEtcd(t, 1, stores.EtcdOptions{}), c.S3)
+	c = newCluster(t, stores.StartEtcd(t, 1, stores.EtcdOptions{}), c.S3, cluster.NoEncryption)
 	c.wantFailure(2, []string{"recover"}, master.ID())
 	c.Run("recover", keyFlag, key)
 	if got := c.digest(c.AddNode(cluster.NodeOptions{Flags: flags}), 0); got != want {
@@ -176,14 +177,14 @@ func TestEncryptionBeginsAndKeysRotateUnderLoad(t *testing.T) {
 	testenv.Exhaustive(t)
 	t.Parallel()
 	old, new := keytest.File(t), keytest.File(t)
-	c := startCluster(t, 2, cluster.NodeOptions{Flags: sealSoon})
+	c := startCluster(t, 2, cluster.NodeOptions{Flags: sealSoon}, cluster.NoEncryption)
 	plain := c.writeSecret()
 	for _, kind := range []string{".wal", ".seg", ".entry"} {
 		if found := filesWith(t, plain); !strings.Contains(strings.Join(found, " "), kind) {
 			t.Fatalf("plain text is not found in a file %s, so that it would not be missed: %s", kind, found)
 		}
 	}
-	ws := startWriters(t, 2, c.Addrs)
+	ws := c.startWriters(2)
 	c.roll(old, c.Nodes[1])
 	c.turn(ws, c.Nodes[1], false)
 	c.waitNode("the primary to wait for the other", func(e etcdfence.NodeEncryption) bool { return e.Holds == 0 && strings.Contains(e.Waits, "node-0") })
@@ -221,13 +222,13 @@ func TestKMSAway(t *testing.T) {
 	t.Parallel()
 	kms := kmsstub.Start(t)
 	arn := kms.NewKey()
-	c := newCluster(t, stores.StartEtcd(t, 1, stores.EtcdOptions{}), stores.StartVersityGW(t))
+	c := newCluster(t, stores.StartEtcd(t, 1, stores.EtcdOptions{}), stores.StartVersityGW(t), cluster.NoEncryption)
 	c.Env = kms.Env()
 	c.AddNodes(2, cluster.NodeOptions{Flags: append([]string{keyFlag, "awskms:" + arn}, sealSoon...)})
 	c.Run("wal", "rotate-key", keyFlag, arn) // nothing is written under it while KMS is there
 	kms.SetAway(true)
 	calls := kms.Calls()
-	ws := startWriters(t, 2, c.Addrs)
+	ws := c.startWriters(2)
 	ws.waitAcks(50)
 	was := c.Primary()
 	c.Crash(was)

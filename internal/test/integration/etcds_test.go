@@ -41,9 +41,7 @@ func TestSecondEtcdFromRegistrationToRetirement(t *testing.T) {
 			ID: fmt.Sprint("node-", shard), Sharded: true, Shard: shard, Lease: 30 * time.Second,
 			Flags: []string{"--segment-age", "200ms", "--auto-aof-rewrite-min-size", "1"},
 		}).Start().Addr
-		db := redis.NewClient(&redis.Options{Addr: addr, MaxRetries: -1, ReadTimeout: time.Minute})
-		t.Cleanup(func() { db.Close() })
-		return db
+		return dialPatiently(t, c.Setup, addr)
 	}
 
 	soon(etcd, "add", "second", second.Endpoints()[0])

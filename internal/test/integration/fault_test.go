@@ -23,7 +23,7 @@ import (
 func TestEtcdLeaderKilled(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, 2, cluster.NodeOptions{})
-	ws := startWriters(t, 4, c.Addrs)
+	ws := c.startWriters(4)
 	for range testenv.Rounds(t, 3) {
 		ws.waitAcks(100)
 		leader := c.Etcd.Leader()
@@ -33,7 +33,7 @@ func TestEtcdLeaderKilled(t *testing.T) {
 		c.Etcd.WaitReady(leader)
 	}
 	ws.end()
-	db := dial(c.Primary().Addr)
+	db := c.Dial(c.Primary().Addr)
 	defer db.Close()
 	ws.verify(db)
 	c.sameEverywhere()
@@ -46,15 +46,15 @@ func TestStalePrimary(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, 2, cluster.NodeOptions{Flags: []string{"--lease-ttl", "1s"}})
 	old := c.Primary()
-	stale := dial(old.Addr)
+	stale := c.Dial(old.Addr)
 	defer stale.Close()
 	ctx := t.Context()
 	must(t, stale.Set(ctx, "k", "old", 0).Err())
 
 	for range testenv.Rounds(t, 5) {
 		old = c.Primary()
-		stale := redis.NewClient(&redis.Options{Addr: old.Addr, MaxRetries: -1, ReadTimeout: time.Minute, DisableIdentity: true, PoolSize: 2})
-		must(t, stale.Ping(ctx).Err())
+		stale, writer := dialPatiently(t, c.Setup, old.Addr), dialPatiently(t, c.Setup, old.Addr)
+		must(t, writer.Ping(ctx).Err())
 		before, err := stale.Get(ctx, "k").Result()
 		must(t, err)
 
@@ -67,10 +67,10 @@ func TestStalePrimary(t *testing.T) {
 			got = v
 			read <- err
 		}()
-		go func() { write <- stale.Set(ctx, "k", "written by the stale primary", 0).Err() }()
+		go func() { write <- writer.Set(ctx, "k", "written by the stale primary", 0).Err() }()
 
 		now := c.PrimaryOtherThan(old)
-		db := dial(now.Addr)
+		db := c.Dial(now.Addr)
 		must(t, db.Set(ctx, "k", before+"+", 0).Err())
 		old.Cont()
 		if err := <-read; err == nil && got != before+"+" {
@@ -94,7 +94,7 @@ func TestStalePrimary(t *testing.T) {
 func TestObjectStorageAway(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, 2, cluster.NodeOptions{Flags: []string{"--head-limit", "2MiB", "--segment-size", "256KiB", "--segment-age", "1s"}})
-	db := dial(c.Primary().Addr)
+	db := c.Dial(c.Primary().Addr)
 	defer db.Close()
 	ctx := t.Context()
 	c.S3.Kill()
@@ -128,7 +128,7 @@ func TestObjectStorageAway(t *testing.T) {
 	old := c.Primary()
 	c.Crash(old)
 	now := c.PrimaryOtherThan(old)
-	db2 := dial(now.Addr)
+	db2 := c.Dial(now.Addr)
 	defer db2.Close()
 	if err := db2.Set(ctx, "refused", value, 0).Err(); err == nil || !strings.HasPrefix(err.Error(), "LOGFULL ") {
 		t.Errorf("write to the new primary with a full head: %v", err)
@@ -159,7 +159,7 @@ func TestIdlePrimaryCutFromEtcd(t *testing.T) {
 	c := newCluster(t, etcd, stores.StartVersityGW(t))
 	old := c.AddNode(cluster.NodeOptions{EtcdURLs: []string{"http://" + p.Addr()}, Flags: []string{"--lease-ttl", "1s"}})
 	c.AddNode(cluster.NodeOptions{})
-	db := dial(old.Addr)
+	db := c.Dial(old.Addr)
 	defer db.Close()
 	must(t, db.Set(t.Context(), "k", "v", 0).Err())
 
@@ -183,7 +183,7 @@ func TestEtcdAwayForLong(t *testing.T) {
 	etcd := stores.StartEtcd(t, 1, stores.EtcdOptions{})
 	c := newCluster(t, etcd, stores.StartVersityGW(t))
 	old := c.AddNode(cluster.NodeOptions{Flags: []string{"--lease-ttl", "1s"}})
-	db := dial(old.Addr)
+	db := c.Dial(old.Addr)
 	defer db.Close()
 	must(t, db.Set(t.Context(), "k", "v", 0).Err())
 
@@ -248,7 +248,7 @@ func TestAnswerLost(t *testing.T) {
 	}
 	c := newCluster(t, etcd, s3)
 	c.AddNode(cluster.NodeOptions{EtcdURLs: endpoints})
-	db := dial(c.Nodes[0].Addr)
+	db := c.Dial(c.Nodes[0].Addr)
 	defer db.Close()
 	ctx := t.Context()
 	acked := 0
@@ -299,8 +299,8 @@ func TestAnswerLost(t *testing.T) {
 // error, none is lost.
 func TestPlannedHandover(t *testing.T) {
 	t.Parallel()
-	c := startCluster(t, 3, cluster.NodeOptions{})
-	ws := startWriters(t, 4, c.Addrs)
+	c := startCluster(t, 3, cluster.NodeOptions{}, cluster.Plain)
+	ws := c.startWriters(4)
 	for round := range testenv.Rounds(t, 6) {
 		ws.waitAcks(100)
 		old := c.Primary()
@@ -322,7 +322,7 @@ func TestPlannedHandover(t *testing.T) {
 			t.Errorf("writer %d: %d writes were left without an answer by planned hand-overs", w.id, w.unknown)
 		}
 	}
-	db := dial(c.Primary().Addr)
+	db := c.Dial(c.Primary().Addr)
 	defer db.Close()
 	ws.verify(db)
 	c.sameEverywhere()
@@ -339,7 +339,7 @@ func TestReplicaRefusals(t *testing.T) {
 		replica = c.Nodes[1]
 	}
 	ctx := t.Context()
-	p, r := dial(primary.Addr), dial(replica.Addr)
+	p, r := c.Dial(primary.Addr), c.Dial(replica.Addr)
 	defer p.Close()
 	defer r.Close()
 	must(t, p.Set(ctx, "k", "v", 0).Err())

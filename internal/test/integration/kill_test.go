@@ -19,20 +19,20 @@ func TestKillPrimary(t *testing.T) {
 	c := startCluster(t, 3, cluster.NodeOptions{Flags: []string{
 		"--segment-size", "64KiB", "--segment-age", "1s", "--maxmemory", "2mb", "--maxmemory-policy", "volatile-lru",
 	}})
-	ws := startWriters(t, 4, c.Addrs)
-	endCache := startCache(t, c.Addrs)
+	ws := c.startWriters(4)
+	endCache := c.startCache()
 	rng := seeded(t, 0)
 	var outages []time.Duration
 	for round := range testenv.Rounds(t, 12) {
 		ws.waitAcks(int64(50 + rng.IntN(200)))
 		old := c.Primary()
-		waitEvictions(t, old.Addr)
+		c.waitEvictions(old.Addr)
 		c.Crash(old)
 		start := time.Now()
 		now := c.PrimaryOtherThan(old)
 		outages = append(outages, time.Since(start))
 		ws.waitAcks(10)
-		db := dial(now.Addr)
+		db := c.Dial(now.Addr)
 		ws.verify(db)
 		db.Close()
 		old.Restart()
@@ -43,7 +43,7 @@ func TestKillPrimary(t *testing.T) {
 	}
 	ws.end()
 	endCache()
-	db := dial(c.Primary().Addr)
+	db := c.Dial(c.Primary().Addr)
 	defer db.Close()
 	ws.verify(db)
 	c.sameEverywhere()
@@ -54,13 +54,14 @@ func TestKillPrimary(t *testing.T) {
 }
 
 // startCache has a client write keys that may be evicted, until end.
-func startCache(t *testing.T, addrs func() []string) (end func()) {
+func (c *testCluster) startCache() (end func()) {
+	addrs := c.Addrs()
 	ctx, cancel := context.WithCancel(context.Background())
 	var wg sync.WaitGroup
 	wg.Go(func() {
 		value := strings.Repeat("x", 4<<10)
 		for n := 0; ctx.Err() == nil; n++ {
-			db := dial(addrs()[n%len(addrs())])
+			db := c.Dial(addrs[n%len(addrs)])
 			for i := 0; ctx.Err() == nil; i++ {
 				if db.Set(ctx, fmt.Sprintf("cache:%d:%d", n, i), value, time.Hour).Err() != nil {
 					break // it is not the primary, or has died
@@ -74,16 +75,16 @@ func startCache(t *testing.T, addrs func() []string) (end func()) {
 		}
 	})
 	end = func() { cancel(); wg.Wait() }
-	t.Cleanup(end)
+	c.t.Cleanup(end)
 	return end
 }
 
 // waitEvictions waits until a node has evicted something since it leads.
-func waitEvictions(t *testing.T, addr string) {
-	t.Helper()
-	db := dial(addr)
+func (c *testCluster) waitEvictions(addr string) {
+	c.t.Helper()
+	db := c.Dial(addr)
 	defer db.Close()
-	testenv.Eventually(t, 2*time.Minute, "evictions", func(ctx context.Context) error {
+	testenv.Eventually(c.t, 2*time.Minute, "evictions", func(ctx context.Context) error {
 		stats, err := db.InfoMap(ctx, "stats").Result()
 		if n := stats["Stats"]["evicted_keys"]; err == nil && (n == "" || n == "0") {
 			err = fmt.Errorf("evicted_keys: %q", n)

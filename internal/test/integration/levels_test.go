@@ -13,7 +13,6 @@ import (
 	"github.com/redoubtdb/redoubt/internal/storage/level"
 	"github.com/redoubtdb/redoubt/internal/test/cluster"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
-	"github.com/redoubtdb/redoubt/node/command/commandtest"
 )
 
 // quickly are the flags of nodes that seal what they write within a second.
@@ -34,7 +33,7 @@ func (c *testCluster) lead(to *cluster.Node) {
 func (c *testCluster) asPrimary(m *cluster.Node, what string, check func(context.Context, *redis.Client) error) {
 	c.t.Helper()
 	c.lead(m)
-	if err := check(c.t.Context(), dialPatiently(c.t, m.Addr)); err != nil {
+	if err := check(c.t.Context(), dialPatiently(c.t, c.Setup, m.Addr)); err != nil {
 		c.t.Fatalf("expected %s: %v", what, err)
 	}
 }
@@ -75,9 +74,9 @@ const library = "#!lua name=lib\nredis.register_function('f', function() return 
 func TestReleasedBesideToday(t *testing.T) {
 	t.Parallel()
 	released := testenv.Released(t)
-	c := startCluster(t, 1, cluster.NodeOptions{Program: released, Flags: quickly})
+	c := startCluster(t, 1, cluster.NodeOptions{Program: released, Flags: quickly}, cluster.Bare)
 	old, new := c.Nodes[0], c.AddNode(cluster.NodeOptions{Flags: quickly})
-	ws := startWriters(t, 3, c.Addrs)
+	ws := c.startWriters(3)
 	for _, kill := range []bool{false, true} {
 		c.turn(ws, new, kill)
 		c.turn(ws, old, kill)
@@ -98,7 +97,7 @@ func TestReleasedBesideToday(t *testing.T) {
 		ws.waitAcks(50)
 	}
 	ws.end()
-	db := dial(c.Primary().Addr)
+	db := c.Dial(c.Primary().Addr)
 	defer db.Close()
 	ws.verify(db)
 	c.sameEverywhere()
@@ -111,7 +110,7 @@ func TestReleasedBesideToday(t *testing.T) {
 // awaitHeldLevel waits until only the finalization keeps nodes of the next level from writing it.
 func (c *testCluster) awaitHeldLevel() {
 	c.t.Helper()
-	db := dialPatiently(c.t, c.Primary().Addr)
+	db := dialPatiently(c.t, c.Setup, c.Primary().Addr)
 	testenv.Eventually(c.t, time.Minute, "the level to wait for finalization", func(ctx context.Context) error {
 		in, err := infoOf(ctx, db)
 		held := in["level_held_by"]
@@ -140,7 +139,7 @@ func TestUpgradeIsFinalizedWhenDue(t *testing.T) {
 	c.AwaitServing(n)
 	c.awaitHeldLevel()
 	c.Run("upgrade", "finalize", "--after", "1s")
-	db := dialPatiently(t, n.Addr)
+	db := dialPatiently(t, c.Setup, n.Addr)
 	testenv.Eventually(t, time.Minute, "the level to rise", func(ctx context.Context) error {
 		return db.Do(ctx, "NEXTLEVEL.ONLY", "k", "v").Err()
 	})
@@ -149,7 +148,7 @@ func TestUpgradeIsFinalizedWhenDue(t *testing.T) {
 func TestNewClusterStartsAtTheNewestLevel(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, 1, cluster.NodeOptions{Program: testenv.RedoubtWithTags(t, "nextlevel")})
-	commandtest.Talk(t, c.Primary().Addr).Expect([2]string{"NEXTLEVEL.ONLY k v", "+OK"})
+	c.talk(c.Primary().Addr).Expect([2]string{"NEXTLEVEL.ONLY k v", "+OK"})
 }
 
 // TestLevelRises: while a cluster is upgraded, the newer node writes only what the older
@@ -158,7 +157,7 @@ func TestNewClusterStartsAtTheNewestLevel(t *testing.T) {
 func TestLevelRises(t *testing.T) {
 	t.Parallel()
 	today, next := testenv.Redoubt(t), testenv.RedoubtWithTags(t, "nextlevel")
-	c := startCluster(t, 2, cluster.NodeOptions{Flags: quickly})
+	c := startCluster(t, 2, cluster.NodeOptions{Flags: quickly}, cluster.Bare)
 	const now, then = level.Newest, level.Newest + 1
 	upgrade := func(m *cluster.Node) {
 		m.Terminate(20 * time.Second)
@@ -166,7 +165,7 @@ func TestLevelRises(t *testing.T) {
 		c.AwaitServing(m)
 	}
 	old, new := c.Nodes[0], c.Nodes[1]
-	ws := startWriters(t, 3, c.Addrs)
+	ws := c.startWriters(3)
 	upgrade(new)
 	for _, kill := range []bool{false, true} {
 		c.turn(ws, new, kill)
@@ -176,7 +175,7 @@ func TestLevelRises(t *testing.T) {
 		c.asPrimary(new, "a command with only a new effect to be refused", func(ctx context.Context, db *redis.Client) error {
 			return needsLevel(db.Do(ctx, "NEXTLEVEL.ONLY", "k", "v").Err(), then)
 		})
-		db := dialPatiently(t, new.Addr)
+		db := dialPatiently(t, c.Setup, new.Addr)
 		testenv.Eventually(t, time.Minute, "INFO to say who keeps the level down", func(ctx context.Context) error {
 			in, err := infoOf(ctx, db)
 			if err == nil && (in["level"] != fmt.Sprint(now) || in["level_newest"] != fmt.Sprint(then) || !strings.Contains(in["level_held_by"], old.ID+" read")) {
@@ -199,7 +198,7 @@ func TestLevelRises(t *testing.T) {
 	c.awaitHeldLevel()
 	c.Run("upgrade", "finalize")
 	testenv.Eventually(t, time.Minute, "the level to rise", func(ctx context.Context) error {
-		db := dial(c.Primary().Addr)
+		db := c.Dial(c.Primary().Addr)
 		defer db.Close()
 		return db.Do(ctx, "NEXTLEVEL.ONLY", "new", "v").Err()
 	})
@@ -211,7 +210,7 @@ func TestLevelRises(t *testing.T) {
 		}
 	}
 	ws.end()
-	db := dial(c.Primary().Addr)
+	db := c.Dial(c.Primary().Addr)
 	defer db.Close()
 	ws.verify(db)
 	if n := db.Exists(t.Context(), "killed: false", "killed: true", "new").Val(); n != 3 {

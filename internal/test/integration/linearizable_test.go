@@ -80,14 +80,15 @@ func (h *history) add(op porcupine.Operation) {
 
 // run is one client: it reads and writes registers on whichever node answers as
 // the primary, until ctx ends.
-func (h *history) run(ctx context.Context, rng *rand.Rand, client int, addrs []string) {
+func (h *history) run(ctx context.Context, rng *rand.Rand, client int, setup cluster.Setup, addrs []string) {
 	id := h.newClient()
 	var db *redis.Client
 	at := client
 	for n := 0; ctx.Err() == nil; n++ {
 		if db == nil {
-			db = redis.NewClient(&redis.Options{Addr: addrs[at%len(addrs)], MaxRetries: -1, DialTimeout: time.Second,
-				ReadTimeout: 3 * time.Second, DisableIdentity: true, PoolSize: 1})
+			o := setup.ClientOptions(addrs[at%len(addrs)])
+			o.DialTimeout, o.ReadTimeout = time.Second, 3*time.Second
+			db = redis.NewClient(o)
 		}
 		in := registerOp{key: fmt.Sprint("r", rng.IntN(4)), write: rng.IntN(5) < 2}
 		op := porcupine.Operation{ClientId: id, Input: in, Call: h.now()}
@@ -136,7 +137,11 @@ func TestLinearizable(t *testing.T) {
 	var wg sync.WaitGroup
 	for i := range 6 {
 		rng := seeded(t, i)
-		wg.Go(func() { h.run(ctx, rng, i, c.Addrs()) })
+		addrs := c.Addrs() // where a deposed primary could answer
+		if i%3 == 0 {
+			addrs = c.Endpoints()
+		}
+		wg.Go(func() { h.run(ctx, rng, i, c.Setup, addrs) })
 	}
 	for range testenv.Rounds(t, 3) {
 		old := c.Primary()

@@ -19,7 +19,7 @@ func TestLostSegment(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, 2, cluster.NodeOptions{Flags: []string{"--segment-age", "50ms"}})
 	primary := c.Primary()
-	db := dial(primary.Addr)
+	db := c.Dial(primary.Addr)
 	defer db.Close()
 	set := func(prefix string, n int) {
 		for i := range n {
@@ -45,14 +45,14 @@ func TestLostSegment(t *testing.T) {
 	wantContains(t, "status", c.Run("status"), "no node could restart", "--from-node "+c.Nodes[1].Addr)
 	c.wantFailure(3, []string{"snapshot", "create"}, "Do not restart nodes", "--from-node "+c.Nodes[1].Addr)
 
-	c.Run("snapshot", "create", "--name", "saved", "--from-node", c.Nodes[1].ID)
+	c.Run(c.AsClient("snapshot", "create", "--name", "saved", "--from-node", c.Nodes[1].ID)...)
 	sealedLog("sealed_log:ok")
 	set("after", 50)
 	c.Crash(c.Nodes...)
 	for _, m := range c.Nodes {
 		c.Restart(m)
 	}
-	now := dial(c.Primary().Addr)
+	now := c.Dial(c.Primary().Addr)
 	defer now.Close()
 	if n, err := now.DBSize(t.Context()).Result(); err != nil || n != 150 {
 		t.Errorf("%d of 150 keys after a restart, %v", n, err)

@@ -9,8 +9,10 @@ import (
 
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/app/recovery"
+	"github.com/redoubtdb/redoubt/internal/crypto/keyring"
 	"github.com/redoubtdb/redoubt/internal/storage/clusterlog"
 	"github.com/redoubtdb/redoubt/internal/test/cluster"
+	"github.com/redoubtdb/redoubt/internal/test/keytest"
 	"github.com/redoubtdb/redoubt/internal/test/stores"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 	"github.com/redoubtdb/redoubt/snapshot"
@@ -20,7 +22,8 @@ import (
 // takeOver is a recovery that has seen no sign of life, so that only the fence protects the running cluster.
 func (c *testCluster) takeOver() *snapshot.Recovered {
 	store := c.objects().Store()
-	r, err := recovery.Cluster{Cluster: clusterlog.Open(c.Client, store, nil, clusterName, nil), Repo: snapshot.Open(store, clusterName, snapshot.Options{})}.
+	keys := keyring.New(keytest.Open(c.t, c.Key), store, clusterName)
+	r, err := recovery.Cluster{Cluster: clusterlog.Open(c.Client, store, keys, clusterName, nil), Repo: snapshot.Open(store, clusterName, snapshot.Options{Keys: keys})}.
 		Recover(c.t.Context(), clusterlog.Selection{}, recovery.Options{})
 	must(c.t, err)
 	return r.Shards[0]
@@ -34,7 +37,7 @@ func TestTwoEtcds(t *testing.T) {
 	args := []string{"--segment-age", "100ms"}
 	first := startCluster(t, 2, cluster.NodeOptions{Flags: args})
 	ctx := t.Context()
-	ws := startWriters(t, 2, first.Addrs)
+	ws := first.startWriters(2)
 	ws.waitAcks(100)
 	first.waitSegmentPast(0)
 	firstEtcd, sealedKey := strings.Join(first.Etcd.Endpoints(), ", "), "/redoubt/"+clusterName+"/shards/0000/sealed"
@@ -73,7 +76,7 @@ func TestTwoEtcds(t *testing.T) {
 	}
 
 	m := second.AddNode(cluster.NodeOptions{Flags: args})
-	db := dial(m.Addr)
+	db := second.Dial(m.Addr)
 	defer db.Close()
 	must(t, db.Set(ctx, "new", "1", 0).Err())
 	second.Run("snapshot", "create", "--name", "s")
@@ -95,7 +98,7 @@ func TestTwoEtcds(t *testing.T) {
 	wantContains(t, "recover --dry-run", first.Run("recover", "--keep-etcd", "--dry-run"), "continues from the log in etcd", "would be set aside")
 	wantContains(t, "recover", first.Run("recover", "--keep-etcd"), "wal cat --aside")
 	first.Restart(first.Nodes[0])
-	old := dial(first.Nodes[0].Addr)
+	old := first.Dial(first.Nodes[0].Addr)
 	defer old.Close()
 	ws.verify(old)
 	if n := old.Exists(ctx, "new").Val(); n != 0 {
@@ -110,7 +113,7 @@ func TestRecoveredByMistake(t *testing.T) {
 	testenv.Exhaustive(t)
 	t.Parallel()
 	first := startCluster(t, 1, cluster.NodeOptions{Flags: []string{"--segment-age", "100ms"}})
-	ws := startWriters(t, 2, first.Addrs)
+	ws := first.startWriters(2)
 	ws.waitAcks(100)
 	first.waitSegmentPast(0)
 	second := newCluster(t, stores.StartEtcd(t, 1, stores.EtcdOptions{}), first.S3)
@@ -122,7 +125,7 @@ func TestRecoveredByMistake(t *testing.T) {
 	ws.end()
 	first.Run("recover", "--keep-etcd")
 	first.Restart(m)
-	db := dial(m.Addr)
+	db := first.Dial(m.Addr)
 	defer db.Close()
 	ws.verify(db)
 }

@@ -21,7 +21,7 @@ func TestPrimaryFollowsEtcdLeader(t *testing.T) {
 	released := testenv.Released(t)
 	// No spontaneous election may move etcd's leader.
 	etcd := stores.StartEtcd(t, 3, stores.EtcdOptions{ElectionTimeout: 2 * time.Second})
-	c := newCluster(t, etcd, stores.StartVersityGW(t))
+	c := newCluster(t, etcd, stores.StartVersityGW(t), cluster.Bare)
 	leader := etcd.Leader()
 	inZone := func(offset int) []string { return etcd.EndpointsFrom(t, (leader+offset)%3, latency) }
 	follow := []string{"--follow-etcd-leader"}
@@ -45,7 +45,7 @@ func TestPrimaryFollowsEtcdLeader(t *testing.T) {
 		t.Errorf("the released status: exit %d\n%s", code, out)
 	}
 
-	ws := startWriters(t, 1, c.Addrs)
+	ws := c.startWriters(1)
 	old.Terminate(20 * time.Second)
 	if got := c.PrimaryOtherThan(c.Nodes[0]); got != near {
 		t.Fatalf("%s is the primary", got.ID)
@@ -53,7 +53,7 @@ func TestPrimaryFollowsEtcdLeader(t *testing.T) {
 	awaitStatus("primary   node-2", "no node in another zone is clearly nearer")
 	ws.waitAcks(10)
 	ws.end()
-	db := dial(near.Addr)
+	db := c.Dial(near.Addr)
 	defer db.Close()
 	ws.verify(db)
 }

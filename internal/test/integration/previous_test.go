@@ -11,7 +11,6 @@ import (
 
 	"github.com/redoubtdb/redoubt/internal/test/cluster"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
-	"github.com/redoubtdb/redoubt/node/command/commandtest"
 )
 
 // Three nodes are upgraded from the previous release under load. On the way, each version takes over from the
@@ -51,7 +50,7 @@ func upgradeAndRollBack(t *testing.T, previous, current, set string, upgraded fu
 	t.Log("all nodes are upgraded")
 	u.handOver(a)
 	upgraded(u.testCluster)
-	commandtest.Talk(t, a.Addr).Expect([2]string{set + " held v", "+OK"})
+	u.talk(a.Addr).Expect([2]string{set + " held v", "+OK"})
 
 	t.Log("a cold start, and the rollback")
 	u.coldStart(current)
@@ -61,7 +60,7 @@ func upgradeAndRollBack(t *testing.T, previous, current, set string, upgraded fu
 	u.handOver(c)
 	u.restartAs(a, previous)
 	u.lead(a)
-	commandtest.Talk(t, a.Addr).Expect([2]string{"EXISTS held", ":1"})
+	u.talk(a.Addr).Expect([2]string{"EXISTS held", ":1"})
 	for _, ws := range u.load {
 		ws.end()
 		db := ws.dial(a.Addr)
@@ -82,12 +81,12 @@ type rollingUpgrade struct {
 
 func (u *rollingUpgrade) startLoad() {
 	u.t.Helper()
-	client := commandtest.Talk(u.t, u.Primary().Addr)
+	client := u.talk(u.Primary().Addr)
 	client.Expect([2]string{"FT.CREATE orders PREFIX 1 order: SCHEMA n NUMERIC", "+OK"})
 	u.script = client.Get(`SCRIPT LOAD "return redis.call('HSET', KEYS[1], 'n', ARGV[1])"`)
 	for i, n := range u.Nodes {
 		u.load = append(u.load, startWritersBy(u.t, 1, func() []string { return []string{n.PrimaryAddr} }, func(addr string) *redis.Client {
-			o := cluster.ClientOptions(addr)
+			o := u.ClientOptions(addr)
 			o.DB = i
 			return redis.NewClient(o)
 		}))
@@ -124,7 +123,7 @@ const shortMemory = "REDOUBT_LEVEL_MEMORY=1s"
 // runs checks which program a node's process executes.
 func (u *rollingUpgrade) runs(n *cluster.Node, program string) {
 	u.t.Helper()
-	path := dialPatiently(u.t, n.Addr).InfoMap(u.t.Context(), "server").Item("Server", "executable")
+	path := dialPatiently(u.t, u.Setup, n.Addr).InfoMap(u.t.Context(), "server").Item("Server", "executable")
 	got, _ := os.Stat(path)
 	if want, err := os.Stat(program); err != nil || !os.SameFile(got, want) {
 		u.t.Fatalf("%s runs %q, want %s (%v)", n.ID, path, program, err)
@@ -182,7 +181,7 @@ func (u *rollingUpgrade) crash(primary *cluster.Node, program string) {
 // doomedTransactions leaves a watch whose key has changed, and a spoiled transaction. Whichever versions carry them,
 // check must find that neither runs.
 func (u *rollingUpgrade) doomedTransactions(n *cluster.Node) (check func()) {
-	watcher, spoiled := commandtest.Talk(u.t, n.PrimaryAddr), commandtest.Talk(u.t, n.PrimaryAddr)
+	watcher, spoiled := u.talk(n.PrimaryAddr), u.talk(n.PrimaryAddr)
 	watcher.Expect([2]string{"WATCH watched", "+OK"})
 	spoiled.Expect([2]string{"SET watched v", "+OK"}, [2]string{"MULTI", "+OK"}, [2]string{"INCR orders", "+QUEUED"})
 	spoiled.Ask("NOSUCH")
@@ -199,7 +198,7 @@ func (u *rollingUpgrade) clientsSurvive(through []*cluster.Node, failover func()
 	var checks []func()
 	for _, n := range through {
 		u.orders++
-		order, consumer, producer := u.orders, commandtest.Talk(u.t, n.PrimaryAddr), commandtest.Talk(u.t, n.PrimaryAddr)
+		order, consumer, producer := u.orders, u.talk(n.PrimaryAddr), u.talk(n.PrimaryAddr)
 		checks = append(checks, u.doomedTransactions(n))
 		consumer.Block(fmt.Sprintf("BLPOP queue:%d 0", order))
 		producer.Expect(
@@ -221,7 +220,7 @@ func (u *rollingUpgrade) clientsSurvive(through []*cluster.Node, failover func()
 	for _, check := range checks {
 		check()
 	}
-	client := commandtest.Talk(u.t, u.Primary().Addr)
+	client := u.talk(u.Primary().Addr)
 	if got, want := client.Get(`FT.SEARCH orders "@n:[1 +inf]" LIMIT 0 0`), fmt.Sprintf("[:%d]", u.orders); got != want {
 		u.t.Fatalf("FT.SEARCH: %s, want %s", got, want)
 	}

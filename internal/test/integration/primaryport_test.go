@@ -20,7 +20,7 @@ import (
 func TestPrimaryPort(t *testing.T) {
 	t.Parallel()
 	port := fmt.Sprintf("127.0.0.1:%d", testenv.FreePort(t))
-	c := startCluster(t, 3, cluster.NodeOptions{Flags: []string{"--primary-listen", port}})
+	c := startCluster(t, 3, cluster.NodeOptions{Flags: []string{"--primary-listen", port}}, cluster.Plain)
 	const clients = 6
 	var apps [clients]struct{ done, errs atomic.Int64 }
 	var longest atomic.Int64

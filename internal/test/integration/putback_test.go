@@ -36,7 +36,7 @@ func (c *testCluster) restartEtcd() {
 // write sets n keys of a prefix.
 func (c *testCluster) write(m *cluster.Node, prefix string, n int) {
 	c.t.Helper()
-	db := dial(m.Addr)
+	db := c.Dial(m.Addr)
 	defer db.Close()
 	for i := range n {
 		must(c.t, db.Set(c.t.Context(), fmt.Sprint(prefix, i), i, 0).Err())
@@ -46,7 +46,7 @@ func (c *testCluster) write(m *cluster.Node, prefix string, n int) {
 // has counts the keys of a prefix.
 func (c *testCluster) has(m *cluster.Node, prefix string) int {
 	c.t.Helper()
-	db := dial(m.Addr)
+	db := c.Dial(m.Addr)
 	defer db.Close()
 	keys, err := db.Keys(c.t.Context(), prefix+"*").Result()
 	must(c.t, err)
@@ -71,7 +71,7 @@ func TestEtcdPutBack(t *testing.T) {
 	testenv.Exhaustive(t)
 	t.Parallel()
 	args := []string{"--lease-ttl", "1s", "--segment-age", "50ms"}
-	c := startCluster(t, 0, cluster.NodeOptions{})
+	c := startCluster(t, 0, cluster.NodeOptions{}, cluster.Bare)
 	// A shard with a history is not finalized, so the first release below can load its snapshot.
 	must(t, c.Shard.Initialize(t.Context(), etcdfence.Sealed{EpochBase: 100}))
 	m := c.AddNode(cluster.NodeOptions{Flags: args})
@@ -156,7 +156,7 @@ func TestEtcdPutBack(t *testing.T) {
 // of it, nor one that starts anew.
 func TestEtcdPutBackUnderNodes(t *testing.T) {
 	t.Parallel()
-	c := startCluster(t, 2, cluster.NodeOptions{Flags: []string{"--lease-ttl", "1s", "--segment-age", "1h"}})
+	c := startCluster(t, 2, cluster.NodeOptions{Flags: []string{"--lease-ttl", "1s", "--segment-age", "1h"}}, cluster.NoRelay)
 	c.write(c.Primary(), "before", 5)
 	c.killEtcd()
 	old := c.Etcd.SaveData()
@@ -166,7 +166,7 @@ func TestEtcdPutBackUnderNodes(t *testing.T) {
 	if replica == primary {
 		replica = c.Nodes[1]
 	}
-	ws := startWriters(t, 2, c.Addrs)
+	ws := c.startWriters(2)
 	ws.waitAcks(100)
 	st, err := c.Shard.State(t.Context())
 	must(t, err)
@@ -202,7 +202,7 @@ func TestEtcdPutBackUnderNodes(t *testing.T) {
 	c.restartEtcd()
 	ws.waitAcks(10)
 	ws.end()
-	db := dial(c.Primary().Addr)
+	db := c.Dial(c.Primary().Addr)
 	defer db.Close()
 	ws.verify(db)
 	c.sameEverywhere()
@@ -227,7 +227,7 @@ func TestEtcdGoneUnderNodes(t *testing.T) {
 			if lost {
 				c.AddNodes(2, o)
 			}
-			ws := startWriters(t, 2, c.Addrs)
+			ws := c.startWriters(2)
 			ws.waitAcks(200)
 			replica := c.Nodes[0]
 			if replica == c.Primary() {
@@ -242,15 +242,16 @@ func TestEtcdGoneUnderNodes(t *testing.T) {
 			c.restartEtcd()
 
 			if lost {
-				stranger := newCluster(t, stores.StartEtcd(t, 1, stores.EtcdOptions{}), stores.StartVersityGW(t)).AddNode(cluster.NodeOptions{})
-				c.wantFailure(1, []string{"snapshot", "create", "--from-node", stranger.Addr}, "belong to another etcd")
+				stranger := newCluster(t, stores.StartEtcd(t, 1, stores.EtcdOptions{}), stores.StartVersityGW(t))
+				addr := stranger.AddNode(cluster.NodeOptions{}).Addr
+				c.wantFailure(1, stranger.AsClient("snapshot", "create", "--from-node", addr), "belong to another etcd")
 			}
-			wantContains(t, "snapshot create", c.Run("snapshot", "create", "--name", "saved", "--from-node", replica.Addr),
+			wantContains(t, "snapshot create", c.Run(c.AsClient("snapshot", "create", "--name", "saved", "--from-node", replica.Addr)...),
 				"etcd lacks entries that were saved from memory", "redoubt recover")
 			c.killAll()
 			wantContains(t, "recover", c.Run("recover"), "from snapshot saved", "has every write that the node had applied")
 			c.Restart(replica)
-			db := dial(replica.Addr)
+			db := c.Dial(replica.Addr)
 			defer db.Close()
 			ws.verify(db)
 		})

@@ -36,15 +36,14 @@ func TestRecoverAllWithRunningNodes(t *testing.T) {
 	etcd, s3 := stores.StartEtcd(t, 1, stores.EtcdOptions{}), stores.StartVersityGW(t)
 	wipe := wiper(etcd)
 	c := newCluster(t, etcd, s3)
-	c.Env = []string{"REDOUBT_ENCRYPTION_KEY=" + keytest.File(t)}
 	c.AddNodes(2, cluster.NodeOptions{Flags: []string{"--lease-ttl", shortTTL, "--segment-age", "1h"}})
 	own := c.Addrs()
 	sibling := c.AddNode(cluster.NodeOptions{Flags: []string{"--lease-ttl", shortTTL, "--segment-age", "1h", "--cluster", "sibling"}})
 	c.AddNode(cluster.NodeOptions{EtcdURLs: stores.StartEtcd(t, 1, stores.EtcdOptions{}).Endpoints(), Flags: []string{"--cluster", "other"}})
-	db := dial(sibling.Addr)
+	db := c.Dial(sibling.Addr)
 	defer db.Close()
 	must(t, db.Set(t.Context(), "k", "v", 0).Err())
-	ws := startWriters(t, 2, func() []string { return own })
+	ws := startWritersBy(t, 2, func() []string { return own }, c.Dial)
 	ws.waitAcks(200)
 
 	wipe()
@@ -63,7 +62,7 @@ func TestRecoverAllWithRunningNodes(t *testing.T) {
 	t.Log(out)
 	wantContains(t, "the recovery", out, "No acknowledged write was lost.")
 
-	primary := dial(c.Primary().Addr)
+	primary := c.Dial(c.Primary().Addr)
 	defer primary.Close()
 	ws.verify(primary)
 	testenv.Eventually(t, time.Minute, "the sibling to serve", func(ctx context.Context) error {

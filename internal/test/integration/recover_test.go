@@ -20,9 +20,8 @@ import (
 func TestStartFromNothing(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, 2, cluster.NodeOptions{Flags: []string{"--segment-size", "64KiB", "--segment-age", "1h"}})
-	fill(t, c.Primary().Addr)
-	addrs := c.Addrs()
-	ws := startWriters(t, 4, func() []string { return addrs })
+	c.fill(c.Primary().Addr)
+	ws := c.startWriters(4)
 	ws.waitAcks(300)
 	c.Run("snapshot", "create", "--name", "s")
 	ws.waitAcks(1000)
@@ -40,11 +39,11 @@ func TestStartFromNothing(t *testing.T) {
 	if got := c.digest(m, st.Tail); got != want {
 		t.Errorf("started from nothing: digest %s, want %s", got, want)
 	}
-	db := dial(m.Addr)
+	db := c.Dial(m.Addr)
 	ws.verify(db)
 	must(t, db.Close())
 
-	more := startWriters(t, 4, func() []string { return []string{m.Addr} })
+	more := c.startWriters(4)
 	more.waitAcks(100)
 	c.AddNode(cluster.NodeOptions{})
 	more.waitAcks(100)
@@ -56,7 +55,7 @@ func TestStartFromNothing(t *testing.T) {
 // leaveHead writes until some of the log is in segments and some in the head.
 func (c *testCluster) leaveHead(primary *cluster.Node) {
 	c.t.Helper()
-	db := dial(primary.Addr)
+	db := c.Dial(primary.Addr)
 	defer db.Close()
 	testenv.Eventually(c.t, 20*time.Second, "the log to have both segments and a head", func(ctx context.Context) error {
 		if err := db.Incr(ctx, "head").Err(); err != nil {
@@ -78,7 +77,7 @@ func TestSegmentDamaged(t *testing.T) {
 	c := startCluster(t, 1, cluster.NodeOptions{Flags: []string{"--segment-age", "50ms"}})
 	m := c.Nodes[0]
 	ctx := t.Context()
-	db := dial(m.Addr)
+	db := c.Dial(m.Addr)
 	for i := range 5 {
 		must(t, db.Set(ctx, fmt.Sprint("k", i), strings.Repeat("v", 300), 0).Err())
 		c.waitSealed()
@@ -130,8 +129,8 @@ func TestEtcdLost(t *testing.T) {
 	args := []string{"--segment-size", "64KiB", "--segment-age", "200ms"}
 	c := startCluster(t, 2, cluster.NodeOptions{Flags: args})
 	ctx := t.Context()
-	fill(t, c.Primary().Addr)
-	ws := startWriters(t, 4, c.Addrs)
+	c.fill(c.Primary().Addr)
+	ws := c.startWriters(4)
 	ws.waitAcks(300)
 	c.Run("snapshot", "create", "--name", "s")
 	ws.waitAcks(300)
@@ -145,7 +144,7 @@ func TestEtcdLost(t *testing.T) {
 
 	// What is not sealed is lost with etcd.
 	c.S3.Kill()
-	db := dial(primary.Addr)
+	db := c.Dial(primary.Addr)
 	for i := range 5 {
 		must(t, db.Set(ctx, fmt.Sprint("lost", i), "1", 0).Err())
 	}
@@ -172,13 +171,13 @@ func TestEtcdLost(t *testing.T) {
 	if got := now.digest(m, 0); got != want {
 		t.Errorf("recovered: digest %s, what was sealed had %s", got, want)
 	}
-	db = dial(m.Addr)
+	db = now.Dial(m.Addr)
 	defer db.Close()
 	ws.verify(db)
 	if n, err := db.Exists(ctx, "lost0", "lost4").Result(); err != nil || n != 0 {
 		t.Errorf("%d of the writes that were not sealed are there, %v", n, err)
 	}
-	more := startWriters(t, 2, now.Addrs)
+	more := now.startWriters(2)
 	more.waitAcks(100)
 	more.end()
 	st, err := now.Shard.State(ctx)
@@ -202,7 +201,7 @@ func TestRecoverBeforeHole(t *testing.T) {
 	args := []string{"--segment-age", "50ms"}
 	c := startCluster(t, 1, cluster.NodeOptions{Flags: args})
 	ctx := t.Context()
-	db := dial(c.Nodes[0].Addr)
+	db := c.Dial(c.Nodes[0].Addr)
 	for i := range 5 {
 		must(t, db.Set(ctx, fmt.Sprint("k", i), i, 0).Err())
 		c.waitSealed()
@@ -231,7 +230,7 @@ func TestRecoverBeforeHole(t *testing.T) {
 	}
 	wantContains(t, "what lay behind", now.Run("wal", "cat", "--aside", found.Aside.Name), "] set k4")
 	m := now.AddNode(cluster.NodeOptions{Flags: args})
-	db = dial(m.Addr)
+	db = now.Dial(m.Addr)
 	defer db.Close()
 	if keys, err := db.Keys(ctx, "*").Result(); err != nil || len(keys) != int(hole.First)-2 { // the first entry opens the epoch
 		t.Errorf("keys %v, %v", keys, err)

@@ -19,15 +19,14 @@ import (
 // The drill of docs/operating/backup-and-restore.md#point-in-time-recovery. Every write makes a key, so a snapshot's count says how many are in it.
 func TestRestoreDrill(t *testing.T) {
 	t.Parallel()
-	oldKey, newKey := keytest.File(t), keytest.File(t)
 	c := newCluster(t, stores.StartEtcd(t, 1, stores.EtcdOptions{}), stores.StartVersityGW(t))
-	c.Env = []string{"REDOUBT_ENCRYPTION_KEY=" + oldKey}
+	oldKey, newKey := c.Key, keytest.File(t)
 	c.AddNodes(2, cluster.NodeOptions{Flags: []string{"--segment-age", "100ms", "--encrypt-snapshots"}})
 	var sent, acknowledged []time.Time
 	write := func(n int) {
 		for range n {
 			sent = append(sent, time.Now())
-			must(t, dialPatiently(t, c.Primary().Addr).Set(t.Context(), fmt.Sprint("key:", len(sent)), "v", 0).Err())
+			must(t, dialPatiently(t, c.Setup, c.Primary().Addr).Set(t.Context(), fmt.Sprint("key:", len(sent)), "v", 0).Err())
 			acknowledged = append(acknowledged, time.Now())
 		}
 	}
@@ -67,7 +66,7 @@ func TestRestoreDrill(t *testing.T) {
 	}
 
 	drill := c.Named("drill")
-	drill.Env = nil
+	drill.Key = ""
 	out, code := cluster.Run(t, drill.Command("snapshot", "import", "--from-cluster", clusterName, "--from-snapshot", m.Name, "--encryption-key", newKey+","+oldKey))
 	if code != 0 || !strings.Contains(out, "encrypted, as the file is") {
 		t.Fatalf("exit %d: %s", code, out)
@@ -75,7 +74,7 @@ func TestRestoreDrill(t *testing.T) {
 	second := drill.NewNode(t, cluster.NodeOptions{ID: "drill", Flags: []string{"--encryption-key", newKey}}).Start()
 	for addr, want := range map[string]int{second.Addr: m.Shards[0].Keys, primary.Options().Addr: len(sent)} {
 		testenv.Eventually(t, time.Minute, "each cluster to have its keys", func(ctx context.Context) error {
-			db := dial(addr)
+			db := c.Dial(addr)
 			defer db.Close()
 			if n, err := db.DBSize(ctx).Result(); err != nil || int(n) != want {
 				return fmt.Errorf("%s has %d of %d: %v", addr, n, want, err)

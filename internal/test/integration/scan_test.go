@@ -13,7 +13,7 @@ import (
 func TestScansAlternateBetweenProcessesAndVersions(t *testing.T) {
 	t.Parallel()
 	const elements = 5000
-	c := startCluster(t, 1, cluster.NodeOptions{Program: testenv.Released(t), Flags: quickly})
+	c := startCluster(t, 1, cluster.NodeOptions{Program: testenv.Released(t), Flags: quickly}, cluster.Bare)
 	old := c.Nodes[0]
 	c.asPrimary(old, "the set to be filled", func(ctx context.Context, db *redis.Client) error {
 		members := make([]any, elements)
@@ -36,7 +36,7 @@ func TestScansAlternateBetweenProcessesAndVersions(t *testing.T) {
 	} {
 		cursor, returned, seen := uint64(0), 0, map[string]bool{}
 		for step := 0; step == 0 || cursor != 0 && step < 50; step++ {
-			db := dial(test.nodes[step%2].Addr)
+			db := c.Dial(test.nodes[step%2].Addr)
 			db.ReadOnly(t.Context())
 			page, next, err := db.SScan(t.Context(), "s", cursor, "", 500).Result()
 			if db.Close(); err != nil {

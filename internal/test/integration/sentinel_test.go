@@ -17,7 +17,7 @@ import (
 // primary is killed, and nobody tells it of either.
 func TestSentinelClient(t *testing.T) {
 	t.Parallel()
-	c := startCluster(t, 1, cluster.NodeOptions{Flags: []string{"--sentinel-listen", "127.0.0.1:0"}})
+	c := startCluster(t, 1, cluster.NodeOptions{Flags: []string{"--sentinel-listen", "127.0.0.1:0"}}, cluster.Plain)
 	c.AddNode(cluster.NodeOptions{Flags: []string{"--sentinel-listen", "127.0.0.1:0"}})
 	var sentinels []string
 	testenv.Eventually(t, 30*time.Second, "both sentinels to be known", func(ctx context.Context) error {
@@ -43,7 +43,7 @@ func TestSentinelClient(t *testing.T) {
 	c.PrimaryOtherThan(now)
 	w.goesOn("the primary was killed")
 	w.end()
-	db := dial(old.Addr)
+	db := c.Dial(old.Addr)
 	defer db.Close()
 	if n, err := db.Get(t.Context(), "counter").Int64(); err != nil || n < w.acked.Load() {
 		t.Errorf("%d was acknowledged, the counter is at %d, %v", w.acked.Load(), n, err)

@@ -20,19 +20,20 @@ import (
 	"github.com/redoubtdb/redoubt/snapshot"
 )
 
-// dialDB is dial into another database.
-func dialDB(addr string, n int) *redis.Client {
-	return redis.NewClient(&redis.Options{
-		Addr: addr, DB: n, MaxRetries: -1, ReadTimeout: 10 * time.Second, DisableIdentity: true, PoolSize: 1,
-	})
+// dialDB connects to another database.
+func dialDB(setup cluster.Setup, addr string, n int) *redis.Client {
+	o := setup.ClientOptions(addr)
+	o.DB = n
+	return redis.NewClient(o)
 }
 
 // fill writes values of the kinds and sizes that snapshots must carry.
-func fill(t *testing.T, addr string) {
+func (c *testCluster) fill(addr string) {
+	t := c.t
 	t.Helper()
 	ctx := t.Context()
 	for _, n := range []int{0, 3, 15} {
-		db := dialDB(addr, n)
+		db := dialDB(c.Setup, addr, n)
 		p := db.Pipeline()
 		p.Set(ctx, "greeting", fmt.Sprint("hello from ", n), 0)
 		p.Set(ctx, "empty", "", 0)
@@ -58,12 +59,12 @@ func fill(t *testing.T, addr string) {
 }
 
 // describe tells type, expiry and value of every key of a server.
-func describe(t *testing.T, addr string) map[string]string {
+func describe(t *testing.T, setup cluster.Setup, addr string) map[string]string {
 	t.Helper()
 	ctx := t.Context()
 	all := map[string]string{}
 	for n := range 16 {
-		db := dialDB(addr, n)
+		db := dialDB(setup, addr, n)
 		keys, err := db.Keys(ctx, "*").Result()
 		must(t, err)
 		p := db.Pipeline()
@@ -97,10 +98,9 @@ func describe(t *testing.T, addr string) map[string]string {
 	return all
 }
 
-// sameKeys compares two servers key by key.
-func sameKeys(t *testing.T, want, got string) {
+// sameKeys compares the descriptions of two servers key by key.
+func sameKeys(t *testing.T, w, g map[string]string) {
 	t.Helper()
-	w, g := describe(t, want), describe(t, got)
 	if len(w) != len(g) {
 		t.Errorf("%d keys, want %d", len(g), len(w))
 	}
@@ -143,8 +143,8 @@ func TestSnapshot(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, 2, cluster.NodeOptions{Flags: []string{"--segment-size", "128KiB", "--segment-age", "1s"}})
 	primary := c.Primary()
-	fill(t, primary.Addr)
-	ws := startWriters(t, 4, c.Addrs)
+	c.fill(primary.Addr)
+	ws := c.startWriters(4)
 	ws.waitAcks(300)
 
 	acked := ackedSets(ws)
@@ -176,7 +176,7 @@ func TestSnapshot(t *testing.T) {
 			t.Errorf("redis-server has digest %s, the cluster %s", got, want)
 		}
 		ws.verify(db)
-		sameKeys(t, primary.Addr, r.Addr)
+		sameKeys(t, describe(t, c.Setup, primary.Addr), describe(t, cluster.Setup{}, r.Addr))
 	})
 	t.Run("prefix", func(t *testing.T) {
 		db := dial(c.stockRedis("first").Addr)
@@ -296,9 +296,9 @@ func TestSnapshotDamaged(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, 1, cluster.NodeOptions{Flags: []string{"--segment-age", "200ms"}})
 	ctx := t.Context()
-	db := dial(c.Nodes[0].Addr)
+	db := c.Dial(c.Nodes[0].Addr)
 	defer db.Close()
-	fill(t, c.Nodes[0].Addr)
+	c.fill(c.Nodes[0].Addr)
 	c.Run("snapshot", "create", "--name", "older")
 	must(t, db.Set(ctx, "between", "1", 0).Err())
 	c.Run("snapshot", "create", "--name", "newer")
@@ -325,10 +325,10 @@ func TestSnapshotGC(t *testing.T) {
 	c := startCluster(t, 2, cluster.NodeOptions{Flags: []string{"--segment-size", "64KiB", "--segment-age", "200ms"}})
 	ctx := t.Context()
 	primary := c.Primary()
-	fill(t, primary.Addr)
+	c.fill(primary.Addr)
 	c.waitSealed()
 	c.Run("snapshot", "create", "--name", "one")
-	ws := startWriters(t, 4, c.Addrs)
+	ws := c.startWriters(4)
 	ws.waitAcks(200)
 	c.waitSegmentPast(0)
 	var two snapshot.Manifest
@@ -378,7 +378,7 @@ func TestSnapshotGC(t *testing.T) {
 	c.Crash(replica)
 	c.Restart(replica)
 	c.sameEverywhere()
-	db := dial(c.Primary().Addr)
+	db := c.Dial(c.Primary().Addr)
 	defer db.Close()
 	ws.verify(db)
 	if n, err := db.DBSize(ctx).Result(); err != nil || n < 1000 {
@@ -404,8 +404,8 @@ func (c *testCluster) waitSegmentPast(seq uint64) {
 func TestCleanUpWhileStarting(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, 3, cluster.NodeOptions{Flags: []string{"--segment-size", "16KiB", "--segment-age", "100ms"}})
-	fill(t, c.Primary().Addr)
-	ws := startWriters(t, 4, c.Addrs)
+	c.fill(c.Primary().Addr)
+	ws := c.startWriters(4)
 	for i := range testenv.Rounds(t, 5) {
 		primary := c.Primary()
 		for _, m := range c.Nodes {
@@ -422,7 +422,7 @@ func TestCleanUpWhileStarting(t *testing.T) {
 		ws.waitAcks(100)
 	}
 	ws.end()
-	db := dial(c.Primary().Addr)
+	db := c.Dial(c.Primary().Addr)
 	defer db.Close()
 	ws.verify(db)
 	c.sameEverywhere()

@@ -144,7 +144,7 @@ func TestLargeEntries(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, 2, cluster.NodeOptions{Flags: []string{"--segment-age", "1h"}})
 	ctx := t.Context()
-	db := dial(c.Primary().Addr)
+	db := c.Dial(c.Primary().Addr)
 	defer db.Close()
 	value := noise(3 << 20)
 	must(t, db.Set(ctx, "before", "1", 0).Err())
@@ -195,7 +195,7 @@ func TestLargeEntries(t *testing.T) {
 	if got := c.digest(m, 0); got != want {
 		t.Errorf("restarted after gc: digest %s, want %s", got, want)
 	}
-	db2 := dial(m.Addr)
+	db2 := c.Dial(m.Addr)
 	defer db2.Close()
 	if v, err := db2.Get(ctx, "large").Result(); err != nil || v != value+"!" {
 		t.Errorf("large: %d bytes, %v", len(v), err)
@@ -209,7 +209,7 @@ func TestLookAtLog(t *testing.T) {
 	c := startCluster(t, 2, cluster.NodeOptions{Flags: []string{"--segment-age", "1h"}})
 	ctx := t.Context()
 	primary := c.Primary()
-	db, db3 := dial(primary.Addr), dialDB(primary.Addr, 3)
+	db, db3 := c.Dial(primary.Addr), dialDB(c.Setup, primary.Addr, 3)
 	defer db.Close()
 	defer db3.Close()
 	must(t, db.Set(ctx, "greeting", "hello world", 0).Err())
@@ -255,8 +255,8 @@ func TestLookAtLog(t *testing.T) {
 	testenv.Eventually(t, 10*time.Second, "both nodes to report what they applied", func(context.Context) error {
 		out := c.Run("status")
 		for _, want := range []string{
-			`primary +node-0 at ` + primary.Addr + `, epoch \d+, lease of \d+ s`, `log +ends at entry 8`, `sealed +up to entry 8`,
-			`snapshot +none`, `node-0 +primary +` + c.Nodes[0].Addr + ` +a +8 `, `node-1 +replica +` + c.Nodes[1].Addr + ` +b +8 `,
+			`primary +node-0 at ` + primary.Addr + ` \(TLS\), epoch \d+, lease of \d+ s`, `log +ends at entry 8`, `sealed +up to entry 8`,
+			`snapshot +none`, `node-0 +primary +` + c.Nodes[0].Addr + ` \(TLS\) +a +8 `, `node-1 +replica +` + c.Nodes[1].Addr + ` \(TLS\) +b +8 `,
 		} {
 			if !regexp.MustCompile(want).MatchString(out) {
 				return fmt.Errorf("no %q in\n%s", want, out)

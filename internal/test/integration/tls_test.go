@@ -26,7 +26,7 @@ func TestTLSEverywhere(t *testing.T) {
 	files := testenv.NewTLS(t)
 	c := &testCluster{cluster.StartTLS(t, clusterName, 3, files), t}
 	c.AddNodes(3, cluster.NodeOptions{Flags: []string{"--segment-size", "64KiB", "--segment-age", "1s"}})
-	ws := startWritersBy(t, 4, c.Addrs, c.Dial)
+	ws := c.startWriters(4)
 	for range testenv.Rounds(t, 3) {
 		ws.waitAcks(200)
 		old := c.Primary()

@@ -46,7 +46,7 @@ func TestManagedUsers(t *testing.T) {
 	u, err := url.Parse(etcd.Endpoints()[0])
 	must(t, err)
 	link := testenv.NewProxy(t, u.Host)
-	c := newCluster(t, etcd, stores.StartVersityGW(t))
+	c := newCluster(t, etcd, stores.StartVersityGW(t), cluster.Plain)
 	c.setUser("default", "on nopass +@all ~* &*") // for AwaitServing and its like
 	o := cluster.NodeOptions{EtcdURLs: []string{"http://" + link.Addr()}, Flags: []string{"--managed-users", "--lease-ttl", "1s"}}
 	c.AddNodes(2, o)

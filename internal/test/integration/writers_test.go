@@ -42,6 +42,12 @@ type writer struct {
 	lastPair int   // newest acknowledged n of a and b
 }
 
+// startWriters starts writers that connect as the cluster's applications do.
+func (c *testCluster) startWriters(n int) *writers {
+	addrs := c.Endpoints()
+	return startWritersBy(c.t, n, func() []string { return addrs }, c.Dial)
+}
+
 func startWriters(t *testing.T, n int, addrs func() []string) *writers {
 	return startWritersBy(t, n, addrs, dial)
 }

@@ -208,7 +208,7 @@ func (stoppedFleet) Watch(context.Context, func()) error        { return errStop
 // scrapeNode starts `redoubt node` and returns the families that it serves once it is the primary.
 func scrapeNode(t *testing.T, etcd *stores.Etcd, s3 *stores.S3) map[string]metric {
 	addr := testenv.FreeAddr(t)
-	target := cluster.NewTarget(testenv.Redoubt(t), "scraped", etcd.Endpoints(), s3)
+	target := cluster.NewTarget(t, testenv.Redoubt(t), "scraped", etcd.Endpoints(), s3, cluster.Bare)
 	target.NewNode(t, cluster.NodeOptions{Flags: []string{"--metrics-listen", addr, "--store-ca", testenv.NewTLS(t).CAFile}}).Start()
 	var body []byte
 	primary := regexp.MustCompile(`(?m)^redoubt_role\{.*\} 1$`)

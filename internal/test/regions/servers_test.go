@@ -28,7 +28,7 @@ type serverRegion struct {
 func newServers(t *testing.T, name string) *serverRegion {
 	ca, s3, shop := testenv.NewTLS(t), stores.StartVersityGW(t), etcdauth.Cluster{Name: "shop"}
 	r := &serverRegion{etcd: startEtcd(t, ca, shop), second: startEtcd(t, ca, shop)}
-	r.local = cluster.NewTarget(testenv.Redoubt(t), shop.Name, r.etcd.Endpoints(), s3)
+	r.local = cluster.NewTarget(t, testenv.Redoubt(t), shop.Name, r.etcd.Endpoints(), s3, cluster.Bare)
 	r.local.StoreURL, r.local.Flags = s3.URL(name), cluster.EtcdLogin(ca, shop.User())
 	r.region = region{t: t, name: name, command: r.local.Command}
 	r.remote, r.bucket = r.local.Remote(t)

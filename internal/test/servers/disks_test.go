@@ -76,7 +76,7 @@ func TestRecoveryReadsTheSurvivorsDisk(t *testing.T) {
 
 // writeElsewhere keeps writing to the cluster "busy", which has the servers' bucket and an etcd of its own.
 func writeElsewhere(t *testing.T, s3 *stores.S3) (stop func()) {
-	busy := cluster.New(t, "busy", stores.StartEtcd(t, 1, stores.EtcdOptions{}), s3)
+	busy := cluster.New(t, "busy", stores.StartEtcd(t, 1, stores.EtcdOptions{}), s3, cluster.NoEncryption)
 	n := busy.AddNode(cluster.NodeOptions{Flags: []string{"--store", s3.URL("prod"), "--segment-age", "200ms"}})
 	db := busy.Dial(n.Addr)
 	ctx, cancel := context.WithCancel(t.Context())

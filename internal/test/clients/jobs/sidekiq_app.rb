@@ -22,7 +22,7 @@ class Work
   sidekiq_options retry: 20
   sidekiq_retry_in { 1 }
 
-  def perform(job, kind, tried)
+  def perform(job, kind, tried, _payload)
     raise 'the first try' if kind == 'fails' && !File.exist?(tried) && File.write(tried, '')
 
     sleep 10 * CONFIG['pause_ms'] / 1000.0 if File.exist?(CONFIG['slow'])
@@ -32,10 +32,11 @@ end
 
 if $PROGRAM_NAME == __FILE__
   job = 0
+  sizes = CONFIG.fetch('sizes', [0])
   until File.exist?(CONFIG['stop'])
     begin
       kind = CONFIG['kinds'][job % CONFIG['kinds'].size]
-      args = [job, kind, "#{CONFIG['stop']}.#{job}"]
+      args = [job, kind, "#{CONFIG['stop']}.#{job}", 'x' * sizes[job % sizes.size]]
       kind == 'later' ? Work.perform_in(CONFIG['later_ms'] / 1000.0, *args) : Work.perform_async(*args)
       say('queued', job)
     rescue StandardError => e

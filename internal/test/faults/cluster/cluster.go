@@ -123,7 +123,7 @@ func startCommon(t testenv.TB, o Options) *common {
 	if o.Broken != "" {
 		tags, env = []string{"broken"}, append(env, "REDOUBT_BROKEN="+o.Broken)
 	}
-	c.target = launch.NewTarget(testenv.RedoubtWithTags(t, tags...), Name, c.mainEtcd().Etcd.Endpoints(), c.S3)
+	c.target = launch.NewTarget(t, testenv.RedoubtWithTags(t, tags...), Name, c.mainEtcd().Etcd.Endpoints(), c.S3, launch.Bare)
 	c.target.StoreURL, c.target.Env = c.S3.URL(Name), env
 	c.target.Flags = []string{"--encryption-key=" + strings.Join(c.master, ",")}
 	c.openStore(t)

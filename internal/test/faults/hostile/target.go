@@ -39,7 +39,7 @@ type node struct {
 
 func startStores(t testenv.TB, program, name string) cluster.Target {
 	t.Helper()
-	return cluster.NewTarget(program, name, stores.StartEtcd(t, 1, stores.EtcdOptions{}).Endpoints(), stores.StartVersityGW(t))
+	return cluster.NewTarget(t, program, name, stores.StartEtcd(t, 1, stores.EtcdOptions{}).Endpoints(), stores.StartVersityGW(t), cluster.Bare)
 }
 
 func startNode(ctx context.Context, t testenv.TB, program string, clients int) *node {

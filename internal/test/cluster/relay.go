@@ -1,0 +1,70 @@
+package cluster
+
+import (
+	"context"
+	"os"
+	"strings"
+
+	"github.com/redoubtdb/redoubt/control/fleet"
+	"github.com/redoubtdb/redoubt/internal/test/testenv"
+)
+
+// Relay is a `redoubt relay` to a standalone cluster. It serves TLS if the nodes do.
+type Relay struct {
+	*testenv.Process
+	Port       int
+	Addr       string // of Port
+	MetricsURL string
+}
+
+// Endpoints returns where applications connect: the relay, which the first call starts, or with NoRelay every node.
+// The cluster must have a primary.
+func (c *Cluster) Endpoints() []string {
+	c.T.Helper()
+	if !c.relay {
+		return c.Addrs()
+	}
+	if c.endpoint == nil {
+		c.endpoint = c.StartRelay(c.Program)
+	}
+	return []string{c.endpoint.Addr}
+}
+
+// StartRelay starts a program's relay as an agent does, and waits until it reaches the primary. A cluster has at most one.
+func (c *Cluster) StartRelay(program string) *Relay {
+	c.T.Helper()
+	port := testenv.FreePorts(c.T, 2)
+	e := &fleet.Endpoint{PrimaryPort: port, ReaderPort: port + 1}
+	if c.TLS != nil {
+		read := func(path string) string {
+			text, err := os.ReadFile(path)
+			must(c.T, err)
+			return string(text)
+		}
+		e.TLS = &fleet.TLS{Certificate: read(c.TLS.CertFile), Key: read(c.TLS.KeyFile), CA: read(c.TLS.CAFile)}
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), Patience)
+	defer cancel()
+	must(c.T, fleet.Open(c.Client, fleet.Options{}).SetEndpoint(ctx, nil, c.Name, e))
+	return c.runRelay(program, port, "--host-id", "host", "--bind", "127.0.0.1", "--etcd", strings.Join(c.EtcdURLs, ","))
+}
+
+// StartSidecar starts a relay that knows only the nodes, and waits until it reaches the primary.
+func (c *Cluster) StartSidecar() *Relay {
+	c.T.Helper()
+	port := testenv.FreePort(c.T)
+	flags := []string{"--nodes", strings.Join(c.Addrs(), ","), "--listen", local(port)}
+	if c.TLS != nil {
+		flags = append(flags, "--node-ca", c.TLS.CAFile, "--tls-cert-file", c.TLS.CertFile, "--tls-key-file", c.TLS.KeyFile)
+	}
+	return c.runRelay(c.Program, port, flags...)
+}
+
+func (c *Cluster) runRelay(program string, port int, flags ...string) *Relay {
+	c.T.Helper()
+	metrics := testenv.FreeAddr(c.T)
+	r := &Relay{Port: port, Addr: local(port), MetricsURL: "http://" + metrics + "/metrics"}
+	r.Process = testenv.Start(c.T, Command(program, nil, append([]string{"relay", "--metrics-listen", metrics}, flags...)...))
+	must(c.T, r.Ready(Patience, func(ctx context.Context) error { return c.ping(ctx, r.Addr) }))
+	return r
+}
