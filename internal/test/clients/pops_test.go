@@ -80,7 +80,7 @@ func TestCrashesAreInvisibleToPops(t *testing.T) {
 		{size: 16_000, depth: 1}, {size: 20_000, depth: 1}, // the limit without a login
 		{size: 60_000, depth: 1}, {size: 70_000, depth: 1}, {size: 400_000, depth: 1},
 		{size: 520_000, depth: 1}, {size: 530_000, depth: 1, beyondLimit: true}, // one reply
-		{size: 300, depth: 200}, {size: 400, depth: 200, beyondLimit: true}, // unread replies
+		{size: 300, depth: 200}, {size: 10_000, depth: 100}, {size: 11_000, depth: 100, beyondLimit: true}, // a pipeline's replies
 	}
 	for _, q := range consumers {
 		q.db = c.Dial(addr)

@@ -66,6 +66,7 @@ var plan = []rule{
 	{pkg: "control/backup", raceLater: true},
 	{pkg: "node/internal/server"},
 	{pkg: "node/internal/engine"},
+	{pkg: "etcdfence", tests: "TestElection(Interleavings|Needs.*)", kind: compute}, // single-threaded
 	{pkg: "etcdfence"},
 	{pkg: "s3segments"},
 	{pkg: "snapshot"},
