@@ -195,7 +195,7 @@ func startRedoubtShards(tb testenv.TB, c config) twoShards {
 	processes := []*testenv.Process{source.front, testenv.Start(tb, command), etcd.Process(0), store.Process()}
 	redoubt := func(args ...string) func(context.Context) error {
 		return func(ctx context.Context) error {
-			cmd := exec.CommandContext(ctx, c.redoubt, append(args, targetOf(h, c.redoubt, etcd, store).ClusterFlags()...)...)
+			cmd := exec.CommandContext(ctx, c.redoubt, append(args, targetOf(tb, c.redoubt, etcd, store).ClusterFlags()...)...)
 			cmd.Env = append(os.Environ(), store.Env()...)
 			if out, err := cmd.CombinedOutput(); err != nil {
 				return fmt.Errorf("redoubt %s: %w\n%s", args[0], err, out)

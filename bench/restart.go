@@ -105,7 +105,7 @@ func (b *bencher) loadOne(ctx context.Context, h *testenv.Program, c config, k l
 	if !c.redisOnly {
 		b.say("load: %s: making it a snapshot", k.name)
 		etcd, store := stores.StartEtcd(h, 1, stores.EtcdOptions{}), stores.StartVersityGW(h)
-		if err := importFile(ctx, c.redoubt, etcd, store, file); err != nil {
+		if err := importFile(ctx, h, c.redoubt, etcd, store, file); err != nil {
 			return err
 		}
 		if err := copyImported(store, file); err != nil {
@@ -158,12 +158,12 @@ func writeRDB(path string, k loadKind, n int) (int64, error) {
 const imported = "load"
 
 // importFile makes a new cluster begin with a file.
-func importFile(ctx context.Context, bin string, etcd *stores.Etcd, store *stores.S3, file string) error {
+func importFile(ctx context.Context, tb testenv.TB, bin string, etcd *stores.Etcd, store *stores.S3, file string) error {
 	ctx, cancel := context.WithTimeout(ctx, loadBound)
 	defer cancel()
 	output, code, err := testenv.Run(ctx, testenv.Command{
 		Name: "redoubt-import", Path: bin, Env: store.Env(), Forbid: testenv.RedoubtForbid,
-		Args: append([]string{"snapshot", "import", file, "--name", imported, "--temp-dir", filepath.Dir(file)}, targetOf(h, bin, etcd, store).ClusterFlags()...),
+		Args: append([]string{"snapshot", "import", file, "--name", imported, "--temp-dir", filepath.Dir(file)}, targetOf(tb, bin, etcd, store).ClusterFlags()...),
 	})
 	if err != nil || code != 0 {
 		return errors.Join(fmt.Errorf("import: exit code %d\n%s", code, output), err)

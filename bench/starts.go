@@ -45,7 +45,7 @@ func (b *bencher) startsRow(ctx context.Context, h *testenv.Program, bin string,
 		return err
 	}
 	etcd, store := stores.StartEtcd(h, 1, stores.EtcdOptions{}), stores.StartVersityGW(h)
-	if err := errors.Join(importFile(ctx, bin, etcd, store, file), os.Remove(file)); err != nil {
+	if err := errors.Join(importFile(ctx, h, bin, etcd, store, file), os.Remove(file)); err != nil {
 		return err
 	}
 	until := func(what string, done func(context.Context) error) float64 {
