@@ -2,6 +2,7 @@ package s3segments
 
 import (
 	"context"
+	"errors"
 	"fmt"
 
 	"github.com/redoubtdb/redoubt/wal"
@@ -23,6 +24,9 @@ func (s *Shard) Filter(ctx context.Context, info SegmentInfo) ([]byte, error) {
 	guess := min(filterGuess, 1024+info.Size/16) // a key takes some two bytes of the filter
 	for from := max(0, info.Size-guess); ; {
 		end, err := s.store.GetRange(ctx, info.Key, from, info.Size-from)
+		if errors.Is(err, ErrDamaged) {
+			return nil, &DamagedError{info.Key, err}
+		}
 		if err != nil {
 			return nil, err
 		}

@@ -133,6 +133,9 @@ func (s *Shard) PositionAt(ctx context.Context, info SegmentInfo, seq uint64) (w
 // Header reads what a segment says of itself. Errors: those of PositionAt.
 func (s *Shard) Header(ctx context.Context, info SegmentInfo) (Header, error) {
 	b, err := s.store.GetRange(ctx, info.Key, 0, headerRead)
+	if errors.Is(err, ErrDamaged) { // the range covers a small segment, so the store's checksum applies
+		return Header{}, &DamagedError{info.Key, err}
+	}
 	if err != nil {
 		return Header{}, err
 	}
