@@ -101,7 +101,18 @@ func (w *Worker) locateIn(ctx context.Context, folder string, s reconcile.Snapsh
 	return uris, w.checkScrubbed(ctx, repo, m)
 }
 
-var _ reconcile.Scrubbed = (*Worker)(nil)
+var _ reconcile.StorageChecker = (*Worker)(nil)
+
+// CheckStorage implements reconcile.StorageChecker.
+func (w *Worker) CheckStorage(ctx context.Context, cluster string, shard int) error {
+	store, _, err := w.on(ctx, cluster, live)
+	if err != nil {
+		return err
+	}
+	defer store.Close()
+	_, err = scrub.Shard(ctx, w.history(cluster, store, nil), shard, scrub.Options{})
+	return err
+}
 
 // KnownDamage implements reconcile.Scrubbed.
 func (w *Worker) KnownDamage(ctx context.Context, cluster string) (map[int]reconcile.Damage, error) {

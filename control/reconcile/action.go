@@ -151,6 +151,8 @@ func (a StartJob) String() string {
 		return "start the mirror"
 	case a.Kind == FinishMirror:
 		return "copy the last writes and snapshots to the mirror"
+	case a.Kind == checkStorage:
+		return "check the storage of " + shards
 	case a.Kind == PurgeStandby:
 		return "delete the standby, and keep the mirror in its bucket"
 	case a.Kind == expireMirrored:
@@ -175,6 +177,7 @@ func (a StartJob) reason() string {
 	return map[JobKind]string{
 		InitializeShard: "InitializeShard", PurgeCluster: "DeleteData", Reshard: "Reshard", FinishMirror: "FinishMirror",
 		MakeSnapshot: "MakeSnapshot", RemoveSnapshot: "RemoveSnapshot", Mirror: "StartMirror", PurgeStandby: "DeleteStandby",
+		checkStorage: "CheckStorage",
 	}[a.Kind]
 }
 

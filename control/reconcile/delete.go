@@ -14,6 +14,9 @@ import (
 func (d *decider) delete() {
 	d.status.Status = spec.Deleting
 	interrupted := d.stopResharding("")
+	if !d.storageHasTheData() {
+		return
+	}
 	interrupted = d.stopMirror("") && interrupted // it would copy the removal of the users
 	if d.status.Stopped = d.stopAll() && interrupted; !d.status.Stopped {
 		return

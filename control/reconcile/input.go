@@ -194,6 +194,8 @@ type Input struct {
 	Relays []etcdfence.NodeInfo
 	// HoldsEndpoints: the control plane may make some.
 	HoldsEndpoints bool
+	// ChecksStorage says that the Snapshotter is a StorageChecker.
+	ChecksStorage bool
 	// Nodes are the cluster's registered nodes.
 	Nodes  []etcdfence.NodeInfo
 	Layout Layout

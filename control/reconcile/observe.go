@@ -29,6 +29,7 @@ func (d *Driver) observe(ctx context.Context, c *Cluster) (observed, error) {
 	if err != nil {
 		return in, err
 	}
+	_, in.ChecksStorage = d.cfg.Snapshotter.(StorageChecker)
 	if s, ok := d.cfg.Snapshotter.(Scrubbed); ok {
 		if in.Damage, err = s.KnownDamage(ctx, c.Name); err != nil {
 			return in, err

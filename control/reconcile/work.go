@@ -31,6 +31,10 @@ func (d *Driver) startJob(c *Cluster, a StartJob) {
 				return nil, errNoRegions
 			}
 			return nil, finisher.FinishMirror(ctx, &c.Spec)
+		case checkStorage:
+			if checker, ok := d.cfg.Snapshotter.(StorageChecker); ok {
+				return nil, checker.CheckStorage(ctx, name, a.Shard)
+			}
 		case PurgeStandby:
 			if err := d.unneeded(ctx, name); err != nil {
 				return nil, err

@@ -2,6 +2,7 @@ package servers
 
 import (
 	"context"
+	"errors"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -53,7 +54,18 @@ func TestDeletionIsUndone(t *testing.T) {
 	m.says(1, "cluster delete shop --skip-final-snapshot", "--deletion-protection=false")
 	m.says(0, "cluster update shop --deletion-protection=false")
 
-	step("the printed command restores an encrypted, sharded cluster")
+	step("the printed command restores an encrypted, sharded cluster, whose log was damaged unnoticed")
+	testenv.Eventually(t, patience, "a segment to damage", func(context.Context) error {
+		segments, _ := filepath.Glob(s3.ObjectPath("*/shop/shards/0000/segments/*.seg"))
+		if len(segments) == 0 {
+			return errors.New("there is none")
+		}
+		newest := segments[len(segments)-1]
+		content, err := os.ReadFile(newest)
+		must(t, err)
+		content[len(content)/2] ^= 1
+		return os.WriteFile(newest, content, 0o600)
+	})
 	final := m.deleteAndRestore()
 	for _, key := range keys {
 		app.withShards(m, "a read", func(ctx context.Context, c *redis.ClusterClient) error { return c.Get(ctx, key).Err() })
@@ -64,7 +76,8 @@ func TestDeletionIsUndone(t *testing.T) {
 	step("a final snapshot that fails without S3 is canceled")
 	s3.Kill()
 	m.says(0, "cluster delete shop", "will be kept for 24 hours")
-	m.AwaitOutput("cluster show shop --json", "(creating|retrying) final snapshot")
+	m.AwaitOutput("cluster show shop --json", "check the storage of shard")
+	app.withShards(m, "a read", func(ctx context.Context, c *redis.ClusterClient) error { return c.Get(ctx, "a").Err() })
 	m.says(0, "cluster delete shop --skip-final-snapshot")
 	s3.Restart()
 	m.AwaitOutput("cluster ls --json", `^\[\]`)
