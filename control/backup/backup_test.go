@@ -118,6 +118,9 @@ func TestLifeOfData(t *testing.T) {
 	if err := b.initialize("shop2"); err != nil {
 		t.Fatal(err)
 	}
+	const promotedTargets = "/redoubt/shop/export"
+	_, err = b.cli.Put(ctx, promotedTargets, "{}")
+	must(t, err)
 	for range 2 { // the second finds all moved
 		moved, err := b.Purge(ctx, "shop", []string{"first"}, quiet)
 		must(t, err)
@@ -128,8 +131,8 @@ func TestLifeOfData(t *testing.T) {
 	}
 	left, err := b.cli.Get(ctx, "/redoubt/shop/", clientv3.WithPrefix())
 	must(t, err)
-	if left.Count != 0 {
-		t.Errorf("etcd has %s", left.Kvs[0].Key)
+	if left.Count != 1 || string(left.Kvs[0].Key) != promotedTargets {
+		t.Errorf("etcd has %v, want only the record of an export's targets", left.Kvs)
 	}
 	must(t, b.initialize("shop", made.URIs...))
 	_, db = b.node("shop")

@@ -175,7 +175,11 @@ func (w *Worker) purgeKeys(ctx context.Context, cluster string) error {
 	if err := w.cluster(cluster).DeleteRemote(ctx, w.cfg.Fence.Holds()); err != nil {
 		return fmt.Errorf("purge %s: %w", cluster, err)
 	}
-	if _, err := w.fenced(ctx, clientv3.OpDelete(base, clientv3.WithPrefix()), clientv3.OpDelete(noted, clientv3.WithPrefix())); err != nil {
+	// An export's promoted targets outlive the cluster, and one that is restored under its name must not erase them.
+	promoted := base + "export"
+	before := clientv3.OpDelete(base, clientv3.WithRange(promoted))
+	after := clientv3.OpDelete(promoted+"\x00", clientv3.WithRange(clientv3.GetPrefixRangeEnd(base)))
+	if _, err := w.fenced(ctx, before, after, clientv3.OpDelete(noted, clientv3.WithPrefix())); err != nil {
 		return fmt.Errorf("purge %s: %w", cluster, err)
 	}
 	return nil
