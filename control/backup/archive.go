@@ -59,7 +59,10 @@ func readSnapshots(ctx context.Context, store *s3segments.Store, objects []s3seg
 			continue
 		}
 		s.files = append(s.files, o)
-		if s.raw, err = readManifest(ctx, store, o.Key); err != nil {
+		if s.raw, err = readManifest(ctx, store, o.Key); errors.Is(err, s3segments.ErrUnreadable) {
+			// Without its manifest, nothing proves whose snapshot it is.
+			return nil, fmt.Errorf("%w. Make it readable, or give it up by deleting %s from the bucket", err, store.URL(folder))
+		} else if err != nil {
 			return nil, err
 		}
 		if json.Unmarshal(s.raw, &s.manifest) != nil || s.manifest.CreatedAt.IsZero() {
@@ -113,6 +116,8 @@ func (w *Worker) retain(ctx context.Context, from *s3segments.Store, cluster str
 		created := cmp.Or(s.manifest.CreatedAt, r.Status.CreatedAt)
 		folder, uri, err := w.archive(ctx, from, cluster, s, created)
 		switch {
+		case errors.Is(err, s3segments.ErrUnreadable): // it may return, so only the operator gives it up
+			err = fmt.Errorf("%w. Make it readable, or give it up with `redoubt snapshot delete %s --cluster %s`", err, s.name, cluster)
 		case err != nil:
 		case !Owns(r, &s.manifest):
 			moved[reconcile.Unmanaged] = append(moved[reconcile.Unmanaged], uri)

@@ -88,7 +88,8 @@ func (r *Reader) ClusterConflict(ctx context.Context, name string) (string, erro
 	if unknown == "" {
 		return "", err
 	}
-	return fmt.Sprintf("object storage holds a cluster with this name that etcd does not know (%s). If its etcd was lost, run `redoubt recover` "+
+	return fmt.Sprintf("object storage holds a cluster with this name that etcd does not know (%s). "+
+		"If another region mirrors it here, run `redoubt standby create`, or set standby = true. If its etcd was lost, run `redoubt recover` "+
 		"first. If it still runs with another etcd, choose another name. If its data is no longer needed, delete its objects", unknown), nil
 }
 

@@ -75,7 +75,7 @@ func checkLink(in wire.Info) error {
 	case in["master_sync_in_progress"] == "1":
 		return errors.New("its full sync has not finished")
 	case in["master_link_status"] != "up":
-		return errors.New("its replication link is down, or its full sync is being built: see the log of `redoubt export`")
+		return errors.New("its replication link is down, or its full sync is being built or was refused: see the log of `redoubt export`")
 	}
 	return nil
 }

@@ -99,7 +99,8 @@ func summaries(all []snapshot.Summary) []Summary {
 
 func listSnapshots(w io.Writer, all []snapshot.Summary, now time.Time) error {
 	if len(all) == 0 {
-		_, err := fmt.Fprintln(w, "There are no snapshots; create one with `redoubt snapshot create`.")
+		_, err := fmt.Fprintln(w, "There are no snapshots; create one with `redoubt snapshot create`.\n"+
+			"With a control plane, `redoubt snapshot ls` without --cluster also lists those of deleted clusters.")
 		return err
 	}
 	rows := [][]string{{"NAME", "MADE", "AGE", "SHARDS", "KEYS", "SIZE", "UP TO ENTRY"}}

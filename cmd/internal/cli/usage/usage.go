@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -74,6 +75,9 @@ func OneArg(name string) cobra.PositionalArgs {
 			return Errorf(cmd, "%s needs %s %s", cmd.CommandPath(), article, name)
 		case 1:
 			return nil
+		}
+		if slices.Contains(args, "true") || slices.Contains(args, "false") {
+			return Errorf(cmd, "%s takes one %s, got %d: write a flag's true or false after an equals sign, as in --flag=false", cmd.CommandPath(), name, len(args))
 		}
 		return Errorf(cmd, "%s takes one %s, got %d", cmd.CommandPath(), name, len(args))
 	}
