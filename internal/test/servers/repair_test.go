@@ -46,6 +46,7 @@ func TestRepairOnAServer(t *testing.T) {
 
 	a.Run(0, "server", "restart", "a")
 	contains(t, a.Log(), "it stays the primary")
+	app.write(a) // the only voter was down, so the primary may have to be elected again
 
 	step("one command repairs the shard")
 	out := b.Run(0, "repair", "--cluster", "shop", "--keep", "primary")
