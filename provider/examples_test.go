@@ -73,7 +73,7 @@ func TestDocumentationIsGenerated(t *testing.T) {
 	t.Parallel()
 	testenv.Tool(t, "terraform")
 	fresh := filepath.Join(t.TempDir(), "docs")
-	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
+	ctx, cancel := context.WithTimeout(t.Context(), 15*time.Minute) // the first run compiles the generator
 	defer cancel()
 	out, code, err := testenv.Run(ctx, testenv.Command{Name: "provider-docs", Path: "../scripts/provider-docs", Args: []string{fresh}})
 	if err != nil || code != 0 {
