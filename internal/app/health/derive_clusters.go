@@ -9,7 +9,6 @@ import (
 	"github.com/redoubtdb/redoubt/control/spec"
 	"github.com/redoubtdb/redoubt/control/wire"
 	"github.com/redoubtdb/redoubt/internal/app/admin"
-	"github.com/redoubtdb/redoubt/internal/app/doctor"
 	"github.com/redoubtdb/redoubt/internal/telemetry/condition"
 	"github.com/redoubtdb/redoubt/internal/telemetry/insight"
 )
@@ -81,7 +80,7 @@ func (s subject) checkShard(c Cluster, shard admin.ShardStatus) {
 	for _, n := range nodes {
 		s.in(n.ID).checkNode(n)
 	}
-	s.adopt(func(r *doctor.Report) { doctor.CheckMemory(r, shard.Shard, shard.Memory, s.now()) })
+	s.checkVerification(shard)
 }
 
 func (s subject) checkPrimary(r insight.Report, shard admin.ShardStatus) {
@@ -148,14 +147,5 @@ func (s subject) checkNode(n Node) {
 	}
 	if v.StandbyError != "" {
 		s.add(condition.StandbyStalled, warning, "%s cannot follow its bucket: %s", n.ID, v.StandbyError)
-	}
-}
-
-func (s subject) checkCertificates(c Cluster) {
-	for _, certificate := range c.Certificates {
-		var r doctor.Report
-		if certificate.Judge(&r, s.now()); r[0].Level != doctor.OK {
-			s.in(certificate.Of).add(condition.CertificateExpiring, severities[r[0].Level], "%s", r[0].Text)
-		}
 	}
 }

@@ -15,7 +15,6 @@ import (
 	"github.com/redoubtdb/redoubt/control/wire"
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/app/admin"
-	"github.com/redoubtdb/redoubt/internal/app/doctor"
 	"github.com/redoubtdb/redoubt/internal/storage/region/mirror"
 	"github.com/redoubtdb/redoubt/internal/storage/region/pairing/fitness"
 	"github.com/redoubtdb/redoubt/internal/storage/scrub"
@@ -85,7 +84,7 @@ type Cluster struct {
 	Created      time.Time
 	Deleting     bool
 	Backups      []spec.SnapshotStatus
-	Certificates []doctor.Certificate
+	Certificates []Certificate
 
 	// The rest is set only if the cluster should be serving.
 	Err     error         // why it is incomplete

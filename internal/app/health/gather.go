@@ -14,7 +14,6 @@ import (
 	"github.com/redoubtdb/redoubt/control/spec"
 	"github.com/redoubtdb/redoubt/control/store"
 	"github.com/redoubtdb/redoubt/internal/app/admin"
-	"github.com/redoubtdb/redoubt/internal/app/doctor"
 	"github.com/redoubtdb/redoubt/internal/crypto/pki"
 	"github.com/redoubtdb/redoubt/internal/storage/clusterlog"
 	"github.com/redoubtdb/redoubt/internal/storage/region/mirror"
@@ -105,7 +104,7 @@ func readFleet(ctx context.Context, etcd *clientv3.Client) (*Fleet, error) {
 }
 
 // certificatesOf returns the certificates that the control plane has issued for a cluster.
-func certificatesOf(cluster string, hosts fleet.Overview) (all []doctor.Certificate) {
+func certificatesOf(cluster string, hosts fleet.Overview) (all []Certificate) {
 	issued := map[string]*fleet.TLS{"the endpoint's certificate": hosts.Endpoints[cluster].TLS}
 	for _, assigned := range hosts.Assigned {
 		for node, a := range assigned {
@@ -116,9 +115,9 @@ func certificatesOf(cluster string, hosts fleet.Overview) (all []doctor.Certific
 	}
 	add := func(name, text string, authorities bool) {
 		parsed, err := pki.ParseCertificates([]byte(text))
-		c := doctor.Certificate{Of: name, Err: err, Authorities: authorities}
+		c := Certificate{Of: name, Err: err, Authorities: authorities}
 		for _, one := range parsed {
-			c.All = append(c.All, doctor.Validity{From: one.NotBefore, Until: one.NotAfter})
+			c.All = append(c.All, Validity{From: one.NotBefore, Until: one.NotAfter})
 		}
 		all = append(all, c)
 	}
