@@ -1491,6 +1491,7 @@ components:
         since: {type: string, format: date-time, description: "When a check first found it"}
         message: {type: string}
         advice: {type: string}
+        runbook: {type: string, description: "Its section of the documentation, such as `docs/operating/runbooks.md#noprimary`. Absent if a server of an earlier version made the check"}
     MachineHealth:
       type: object
       properties:

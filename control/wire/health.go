@@ -33,6 +33,7 @@ type Condition struct {
 	Since    time.Time `json:"since"`
 	Message  string    `json:"message"`
 	Advice   string    `json:"advice"`
+	Runbook  string    `json:"runbook,omitempty"` // a section of the documentation, as in docs/operating/runbooks.md#noquorum
 }
 
 // StateOf returns the highest severity among conditions.
@@ -53,6 +54,8 @@ type Health struct {
 	Conditions []Condition     `json:"conditions"` // the most severe first
 	Machines   []MachineHealth `json:"machines"`   // empty without `redoubt server`
 	Clusters   []ClusterHealth `json:"clusters"`
+	// Pending have not lasted long enough to count. One check passes them to the next, and the API omits them.
+	Pending []Condition `json:"-"`
 }
 
 // MachineHealth describes a machine of `redoubt server`.

@@ -20,7 +20,7 @@ func (v *Viewer) readHealth(ctx context.Context) (wire.Health, error) {
 	if now := time.Now(); !health.Current(h, now) {
 		facts := health.Facts{Now: now}
 		if health.Current(v.lastHealth, now) {
-			facts.Previous = v.lastHealth.Conditions
+			facts.Follow(v.lastHealth)
 		}
 		if servers {
 			facts.Installation = &health.Installation{Unreported: true}

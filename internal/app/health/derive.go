@@ -1,7 +1,6 @@
 package health
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -22,8 +21,8 @@ const (
 
 // Derive returns the health that follows from the facts.
 func Derive(f Facts) wire.Health {
-	h := wire.Health{Checked: f.Now.UTC(), Conditions: []wire.Condition{}, Machines: []wire.MachineHealth{}, Clusters: []wire.ClusterHealth{}}
-	all := subject{health: &h}
+	h := wire.Health{Checked: f.Now.UTC(), Conditions: []wire.Condition{}, Pending: []wire.Condition{}, Machines: []wire.MachineHealth{}, Clusters: []wire.ClusterHealth{}}
+	all := subject{health: &h, past: history{f.Previous, f.Pending}}
 	if f.Installation != nil {
 		all.checkInstallation(*f.Installation, f.Fleet)
 	}
@@ -34,16 +33,8 @@ func Derive(f Facts) wire.Health {
 	default:
 		all.checkControlPlane(f.Fleet)
 		for _, c := range f.Fleet.Clusters {
-			subject{health: &h, cluster: c.Spec.Name}.checkCluster(c)
+			all.ofCluster(c.Spec.Name).checkCluster(c)
 		}
-	}
-	identity := func(c wire.Condition) [4]string { return [...]string{c.Code, c.Cluster, c.Machine, c.Part} }
-	since := map[[4]string]time.Time{}
-	for _, c := range f.Previous {
-		since[identity(c)] = c.Since
-	}
-	for i, c := range h.Conditions {
-		h.Conditions[i].Since = cmp.Or(since[identity(c)], h.Checked)
 	}
 	slices.SortStableFunc(h.Conditions, func(a, b wire.Condition) int { return b.Severity.Compare(a.Severity) })
 	h.State = wire.StateOf(h.Conditions)
@@ -53,7 +44,13 @@ func Derive(f Facts) wire.Health {
 // subject is what the conditions that are added through it are about.
 type subject struct {
 	health                 *wire.Health
+	past                   history
 	cluster, machine, part string
+}
+
+func (s subject) ofCluster(name string) subject {
+	s.cluster = name
+	return s
 }
 
 func (s subject) in(part string) subject {
@@ -65,14 +62,20 @@ func (s subject) now() time.Time { return s.health.Checked }
 
 // add adds a condition with the usual advice for its code.
 func (s subject) add(code string, severity wire.Severity, format string, args ...any) {
-	s.advise(code, severity, fmt.Sprintf(format, args...), remedies[code].advice)
+	s.advise(code, severity, fmt.Sprintf(format, args...), condition.Of(code).Advice)
 }
 
+// advise adds a condition with advice that fits its cause.
 func (s subject) advise(code string, severity wire.Severity, message, advice string) {
-	s.health.Conditions = append(s.health.Conditions, wire.Condition{
-		Code: code, Severity: severity, Cluster: s.cluster, Machine: s.machine, Part: s.part,
-		Message: verdict.NameCluster(message, s.cluster), Advice: complete(advice, s.cluster, s.machine),
-	})
+	row := condition.Of(code)
+	levels := row.LevelsFrom(condition.Severity(severity))
+	if levels == nil { // TestDerive rejects this, but a gap in the table must not hide a failure
+		levels = []condition.Level{{Severity: condition.Severity(severity)}}
+	}
+	s.record(wire.Condition{
+		Code: code, Cluster: s.cluster, Machine: s.machine, Part: s.part,
+		Message: verdict.NameCluster(message, s.cluster), Advice: complete(advice, s.cluster, s.machine), Runbook: row.Runbook(),
+	}, levels)
 }
 
 func size(n int64) string { return bytesize.Size(n).Human() }

@@ -13,12 +13,6 @@ import (
 	"github.com/redoubtdb/redoubt/internal/telemetry/insight"
 )
 
-const (
-	maxReplicaLag = 10 * time.Second
-	// sealingGrace is how long an upload may take, once a segment is due.
-	sealingGrace = 25 * time.Second
-)
-
 func (s subject) checkCluster(c Cluster) {
 	before := len(s.health.Conditions)
 	switch {
@@ -89,16 +83,16 @@ func (s subject) checkPrimary(r insight.Report, shard admin.ShardStatus) {
 		s.add(condition.LogIncomplete, critical, "the bucket has lost %d entries of the log of %s, so no node could restart", v.MissingEntries, s.part)
 	}
 	// An idle shard has sealed nothing for long, and a busy one's head is never empty. Only both together are a stall.
-	if waited := min(headAge(r.Samples), v.Time.Sub(shard.SealedAt)); shard.HeadEntries > 0 && waited > v.SegmentAge+sealingGrace {
+	if waited := min(headAge(r.Samples), v.Time.Sub(shard.SealedAt)); shard.HeadEntries > 0 && waited > v.SegmentAge+condition.SealingGrace {
 		s.add(condition.SealingStalled, critical, "the log of %s is not reaching the bucket; writes stop when its head of %s has grown to %s", s.part, size(v.HeadBytes), size(r.HeadLimit))
-	} else if v.HeadBytes > r.HeadLimit/2 {
-		s.add(condition.HeadFilling, warning, "the log head of %s uses %s of its limit of %s", s.part, size(v.HeadBytes), size(r.HeadLimit))
+	} else if v.HeadBytes > r.HeadLimit/100*condition.HeadUsedPercent {
+		s.add(condition.HeadFilling, critical, "the log head of %s uses %s of its limit of %s", s.part, size(v.HeadBytes), size(r.HeadLimit))
 	}
 	switch {
 	case v.Policy != "noeviction" || r.MaxMemory == 0:
 	case v.DataBytes >= r.MaxMemory:
 		s.add(condition.MemorySpace, critical, "%s has reached its maxmemory of %s, and rejects writes", s.part, size(r.MaxMemory))
-	case v.DataBytes > r.MaxMemory/10*9:
+	case v.DataBytes > r.MaxMemory/100*condition.MemoryUsedPercent:
 		s.add(condition.MemorySpace, warning, "%s uses %s of its maxmemory of %s", s.part, size(v.DataBytes), size(r.MaxMemory))
 	}
 }
@@ -119,7 +113,7 @@ func (s subject) checkNode(n Node) {
 		s.advise(condition.NodeQuarantined, critical, what, do)
 	}
 	if what, do := admin.WriteStop(s.cluster, n.WriteStop); what != "" {
-		s.advise(condition.WritesStopped, warning, "writes to "+n.ID+" are "+what, do)
+		s.advise(condition.WritesStopped, critical, "writes to "+n.ID+" are "+what, do)
 	}
 	if slow := n.SlowScript; slow.Name != "" {
 		s.advise(condition.ScriptBlocksNode, critical, fmt.Sprintf("%s is blocked by %s", n.ID, slow), "Send "+slow.KillCommand()+" to "+n.Address+", which rolls back its writes.")
@@ -142,7 +136,7 @@ func (s subject) checkNode(n Node) {
 	if v.StoreError != "" || n.ObjectStorage == "away" {
 		s.add(condition.BucketUnreachable, critical, "%s cannot access the bucket: %s", n.ID, cmp.Or(v.StoreError, "its requests fail"))
 	}
-	if v.Lag > maxReplicaLag && n.Role == "replica" {
+	if v.Lag > condition.MaxReplicaLag && n.Role == "replica" {
 		s.add(condition.ReplicaBehind, warning, "%s is %v behind", n.ID, v.Lag.Round(time.Second))
 	}
 	if v.StandbyError != "" {

@@ -11,18 +11,6 @@ import (
 	"github.com/redoubtdb/redoubt/internal/telemetry/condition"
 )
 
-const (
-	redundantVoters = 3
-	// A disk is full below the two WAL files that etcd allocates ahead. It is low below diskLow, or below both a
-	// tenth of its size and diskAmple.
-	diskFull  = 128 << 20
-	diskLow   = 1 << 30
-	diskAmple = 8 << 30
-	// Servers renew their certificates well before certificateMargin. Rotating a CA takes an operator.
-	certificateMargin = 14 * day
-	caMargin          = 90 * day
-)
-
 func (s subject) checkInstallation(in Installation, fleet *Fleet) {
 	voters := 0
 	for _, m := range in.Machines {
@@ -39,8 +27,8 @@ func (s subject) checkInstallation(in Installation, fleet *Fleet) {
 		s.add(condition.NoQuorum, critical, "server %s reaches no quorum of etcd, without which clusters reject writes and cannot be checked", in.SeenFrom)
 	case in.Recovering:
 		s.add(condition.RecoveryUnfinished, critical, "etcd was replaced, and the clusters are not recovered yet")
-	case voters < redundantVoters:
-		s.add(condition.NotRedundant, warning, "etcd has %d of %d voters, so writes stop if one fails", voters, redundantVoters)
+	case voters < condition.RedundantVoters:
+		s.add(condition.NotRedundant, warning, "etcd has %d of %d voters, so writes stop if one fails", voters, condition.RedundantVoters)
 	}
 	if in.Pending != "" {
 		s.add(condition.ChangeUnfinished, warning, "%s", in.Pending)
@@ -78,7 +66,7 @@ func (s subject) checkQuota(machines []Machine, clusters []Cluster) {
 			heads += limit
 		}
 	}
-	if 4*heads > quota {
+	if condition.QuotaPerHead*heads > quota {
 		s.add(condition.QuotaTooSmall, warning, "etcd's quota of %s is less than four times the shards' head limits, which add up to %s", size(quota), size(heads))
 	}
 }
@@ -99,7 +87,7 @@ func (s subject) checkMachine(m Machine, quorum bool, fleet *Fleet) {
 	case fleet != nil && fleet.Err == nil && fleet.Hosts[m.Name].ID == "":
 		s.add(condition.AgentDown, warning, "the agent of %s is not registered, so its nodes are not restarted", m.Name)
 	}
-	s.in("certificates").checkExpiry(m.Certificates, certificateMargin, "Run `redoubt server renew {machine}`, which prints why the renewal fails.")
+	s.in("certificates").checkExpiry(m.Certificates, condition.CertificateMargin, "Run `redoubt server renew {machine}`, which prints why the renewal fails.")
 	switch v := m.Vitals; {
 	case v == nil:
 		s.advise(condition.ReportMissing, unknown, fmt.Sprintf("server %s is starting or runs an earlier version, and has not reported its disks", m.Name),
@@ -116,9 +104,9 @@ func (s subject) checkVitals(v Vitals) {
 		switch s := s.in(d.Path); {
 		case d.Error != "":
 			s.advise(condition.ReportMissing, unknown, fmt.Sprintf("the free space of %s on %s is unknown: %s", d.Path, s.machine, d.Error), "Check that disk and its mount.")
-		case d.Free < diskFull:
+		case d.Free < condition.DiskFull:
 			s.add(condition.DiskSpace, critical, "the disk of %s on %s is full: %s free", d.Path, s.machine, size(d.Free))
-		case d.Free < max(diskLow, min(d.Total/10, diskAmple)):
+		case d.Free < max(condition.DiskLow, min(d.Total/100*condition.DiskLowPercent, condition.DiskAmple)):
 			s.add(condition.DiskSpace, warning, "the disk of %s on %s has only %s of %s free", d.Path, s.machine, size(d.Free), size(d.Total))
 		}
 	}
@@ -127,7 +115,7 @@ func (s subject) checkVitals(v Vitals) {
 	}
 	if v.EtcdFull {
 		s.add(condition.EtcdSpace, critical, "etcd on %s has reached its quota of %s, and rejects writes", s.machine, size(v.EtcdQuota))
-	} else if v.EtcdInUse > v.EtcdQuota/2 {
+	} else if v.EtcdInUse > v.EtcdQuota*condition.EtcdUsedPercent/100 {
 		s.add(condition.EtcdSpace, warning, "etcd on %s uses %s of its quota of %s", s.machine, size(v.EtcdInUse), size(v.EtcdQuota))
 	}
 	if v.BucketError != "" {
@@ -135,7 +123,7 @@ func (s subject) checkVitals(v Vitals) {
 	} else if !v.BucketChecked {
 		s.in("bucket").add(condition.ReportMissing, unknown, "server %s has not checked the bucket yet", s.machine)
 	}
-	s.in("CAs").checkExpiry(v.CAExpiry, caMargin, "Run `redoubt server rotate ca`.")
+	s.in("CAs").checkExpiry(v.CAExpiry, condition.CAMargin, "Run `redoubt server rotate ca`.")
 }
 
 func (s subject) checkExpiry(expiry time.Time, margin time.Duration, advice string) {

@@ -12,11 +12,6 @@ import (
 	"github.com/redoubtdb/redoubt/internal/telemetry/condition"
 )
 
-const (
-	maxBackupAge = 2 * day
-	maxMirrorLag = 40 * time.Second
-)
-
 func (s subject) checkScrubs(c Cluster) {
 	for _, n := range slices.Sorted(maps.Keys(c.Scrubs)) {
 		part := fmt.Sprint("shard ", n)
@@ -38,7 +33,7 @@ func (s subject) checkBackups(c Cluster) {
 		s.add(condition.BackupFailing, warning, "the latest snapshot has failed: %s", failed.Reason)
 	}
 	standby := c.Status.Region != nil && c.Status.Region.Role == spec.RoleStandby
-	if age := s.now().Sub(newest); age > maxBackupAge && c.Spec.SnapshotRetentionLimit > 0 && !standby {
+	if age := s.now().Sub(newest); age > condition.MaxBackupAge && c.Spec.SnapshotRetentionLimit > 0 && !standby {
 		s.add(condition.BackupOld, warning, "the cluster has had no daily snapshot for %d days", age/day)
 	}
 }
@@ -47,16 +42,16 @@ func (s subject) checkStandby(c Cluster) {
 	if why := c.Standby.Summary(fitness.Unfit); why != "" {
 		s.add(condition.StandbyUnfit, warning, "the standby cannot take over: %s", why)
 	} else if why := c.Standby.Summary(fitness.Unknown); why != "" {
-		s.advise(condition.ReportMissing, unknown, why, remedies[condition.StandbyUnfit].advice)
+		s.advise(condition.ReportMissing, unknown, why, condition.Of(condition.StandbyUnfit).Advice)
 	}
 }
 
 func (s subject) checkMirrors(c Cluster) {
 	s.in("standby").checkStandby(c)
 	if c.Spec.Mirrored() && len(c.Mirrors) == 0 {
-		s.in("mirror").advise(condition.ReportMissing, unknown, "the mirror has not reported", remedies[condition.MirrorFailing].advice)
+		s.in("mirror").advise(condition.ReportMissing, unknown, "the mirror has not reported", condition.Of(condition.MirrorFailing).Advice)
 	}
-	allowed := maxMirrorLag
+	allowed := condition.MaxMirrorLag
 	for _, n := range c.Nodes {
 		if v := n.Answer.Vitals; v != nil {
 			allowed = max(allowed, 2*v.SegmentAge) // only sealed segments are copied

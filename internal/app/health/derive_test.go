@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -66,86 +65,118 @@ func healthy() *fixture {
 	return &fixture{Facts{Now: now, Installation: in, Fleet: fleet}, &in.Machines[0], c, &c.Live.Shards[0], &c.Nodes[0].Answer, &c.Nodes[1]}
 }
 
+// deriveCase changes a healthy installation. want lists the conditions, each as "severity code machinecluster".
+type deriveCase struct {
+	name, want string
+	change     func(*fixture)
+}
+
+var deriveCases []deriveCase
+
+// register adds cases to TestDerive, from the declaration of a variable in any test file.
+func register(cases []deriveCase) bool {
+	deriveCases = append(deriveCases, cases...)
+	return true
+}
+
+var errFailed = errors.New("x")
+
+var _ = register([]deriveCase{
+	{"healthy", "", func(f *fixture) {}},
+	{"no report", "unknown ReportMissing", func(f *fixture) { f.Installation = &Installation{Unreported: true} }},
+	{"no quorum", "critical NoQuorum", func(f *fixture) { f.Installation.Quorum, f.Fleet = false, nil }},
+	{"lost etcd", "critical EtcdDataLost", func(f *fixture) { f.Installation.Quorum, f.Installation.DataLost = false, true }},
+	{"recovery", "critical RecoveryUnfinished", func(f *fixture) { f.Installation.Recovering = true }},
+	{"rotation", "warning ChangeUnfinished", func(f *fixture) { f.Installation.Pending = "x" }},
+	{"two voters", "warning NotRedundant", func(f *fixture) { f.machine.Voter = false }},
+	{"dead voter", "warning MachineDown a", func(f *fixture) { f.machine.Up = false }},
+	{"dead member", "warning VoterDown a", func(f *fixture) { f.machine.Serving = false }},
+	{"waiting", "warning MachineNotReady a", func(f *fixture) { f.machine.Problem = "x" }},
+	{"dead agent", "warning AgentDown a", func(f *fixture) { delete(f.Fleet.Hosts, "a") }},
+	{"halted", "critical ControlPlaneHalted", func(f *fixture) { f.Fleet.Control.Halted = "why" }},
+	{"corrupt member", "critical EtcdMembersDiffer", func(f *fixture) { f.Fleet.Control.Differing = []string{"main"} }},
+	{"no control plane", "warning NoControlPlane", func(f *fixture) { f.Fleet.Elected = false }},
+	{"older server", "unknown ReportMissing a", func(f *fixture) { f.machine.Vitals = nil }},
+	{"old measurement", "unknown ReportMissing a", func(f *fixture) { f.machine.Vitals.Age = time.Minute }},
+	{"unreadable disk", "unknown ReportMissing a", func(f *fixture) { f.machine.Vitals.Disks[0].Error = "x" }},
+	{"full disk", "critical DiskSpace a", func(f *fixture) { f.machine.Vitals.Disks[0].Free = 1 << 20 }},
+	{"low disk", "warning DiskSpace a", func(f *fixture) { f.machine.Vitals.Disks[0].Free = 5 << 30 }},
+	{"only the reserve", "warning DiskSpace a", func(f *fixture) { f.machine.Vitals.NoTempSpace = true }},
+	{"full etcd", "critical EtcdSpace a", func(f *fixture) { f.machine.Vitals.EtcdFull = true }},
+	{"filling etcd", "warning EtcdSpace a", func(f *fixture) { f.machine.Vitals.EtcdInUse = 201 }},
+	{"heads add up", "warning QuotaTooSmall", func(f *fixture) { f.Fleet.Clusters = append(f.Fleet.Clusters, *f.cluster) }},
+	{"no bucket", "critical BucketUnreachable a", func(f *fixture) { f.machine.Vitals.BucketError = "x" }},
+	{"unchecked bucket", "unknown ReportMissing a", func(f *fixture) { f.machine.Vitals.BucketChecked = false }},
+	{"expired", "critical CertificateExpiring a", func(f *fixture) { f.machine.Certificates = now }},
+	{"old CA", "warning CertificateExpiring a", func(f *fixture) { f.machine.Vitals.CAExpiry = now.Add(30 * day) }},
+	{"unreadable fleet", "unknown ReportMissing", func(f *fixture) { f.Fleet = &Fleet{Err: errFailed} }},
+	{"unreadable cluster", "unknown ReportMissing shop", func(f *fixture) { f.cluster.Err = errFailed }},
+	{"no primary", "critical NoPrimary shop", func(f *fixture) { f.shard.Leader = nil }},
+	{"shard without slots", "", func(f *fixture) { f.shard.Leader, f.shard.Membership = nil, &admin.Membership{} }},
+	{"unowned slots", "critical SlotsUnserved shop", func(f *fixture) { f.cluster.Live.Unowned.Add(1) }},
+	{"other etcd", "critical EtcdUnavailable shop", func(f *fixture) { f.shard.EtcdError = "x" }},
+	{"loading", "warning ReplicaMissing shop", func(f *fixture) { f.replica.Role = "loading" }},
+	{"lag", "warning ReplicaBehind shop", func(f *fixture) { f.replica.Answer.Vitals.Lag = time.Minute }},
+	{"silent node", "unknown ReportMissing shop", func(f *fixture) { f.replica.Answer = observer.Answer{Err: errFailed} }},
+	{"older node", "unknown ReportMissing shop", func(f *fixture) { f.primary.Vitals = nil }},
+	{"quarantine", "critical NodeQuarantined shop, warning ReplicaMissing shop", func(f *fixture) { f.replica.Repair.Quarantine = "x" }},
+	{"script", "critical ScriptBlocksNode shop", func(f *fixture) { f.replica.SlowScript.Name = "x" }},
+	{"switching", "critical WritesStopped shop", func(f *fixture) { f.cluster.Nodes[0].WriteStop.Until = now }},
+	{"switched", "critical WritesStopped shop", func(f *fixture) { f.cluster.Nodes[0].WriteStop.Target = "x:1" }},
+	{"no data key", "warning EncryptionBlocked shop", func(f *fixture) { f.replica.Encryption.Waits = "x" }},
+	{"blocked", "warning ChangeBlocked shop", func(f *fixture) { f.cluster.Status.Reason = "x" }},
+	{"full memory", "critical MemorySpace shop", func(f *fixture) { f.primary.Vitals.DataBytes = 100 }},
+	{"full cache", "", func(f *fixture) { f.primary.Vitals.DataBytes, f.primary.Vitals.Policy = 100, "allkeys-lru" }},
+	{"revoked keys", "critical BucketUnreachable shop", func(f *fixture) { f.primary.Vitals.StoreError = "x" }},
+	{"not sealing", "critical SealingStalled shop", func(f *fixture) { f.shard.SealedAt = now.Add(-day) }},
+	{"write after idling", "", func(f *fixture) { f.shard.SealedAt, f.primary.Samples[0].HeadBytes = now.Add(-day), 0 }},
+	{"long segments", "", func(f *fixture) { f.shard.SealedAt, f.primary.Vitals.SegmentAge = now.Add(-day), time.Minute }},
+	{"burst", "warning HeadFilling shop", func(f *fixture) { f.primary.Vitals.HeadBytes = 51; f.lasting(time.Minute) }},
+	{"large head", "critical HeadFilling shop", func(f *fixture) { f.primary.Vitals.HeadBytes = 51; f.lasting(2 * time.Minute) }},
+	{"filling memory", "warning MemorySpace shop", func(f *fixture) { f.primary.Vitals.DataBytes = 91 }},
+	{"damaged history", "warning StorageDamaged shop", func(f *fixture) { f.cluster.Scrubs[0] = scrub.Status{Damage: []damage.Finding{{}}} }},
+	{"lost segment", "critical LogIncomplete shop", func(f *fixture) { f.primary.Vitals.MissingEntries = 1 }},
+	{"difference", "critical MemoryDiffers shop", func(f *fixture) { f.shard.Memory = &admin.MemoryStatus{Difference: "x", Do: "y"} }},
+	{"not verified", "warning VerificationOverdue shop", func(f *fixture) { f.shard.Memory = &admin.MemoryStatus{Overdue: true} }},
+	{"damage", "critical StorageDamaged shop", func(f *fixture) { f.cluster.Scrubs[0] = scrub.Status{Damage: []damage.Finding{{Critical: true}, {}}} }},
+	{"failed scrub", "warning ScrubOverdue shop", func(f *fixture) { f.cluster.Scrubs[0] = scrub.Status{Error: "x"} }},
+	{"failed backup", "warning BackupFailing shop", func(f *fixture) { f.cluster.Backups[0].CreatedAt = now }},
+	{"no backup", "warning BackupOld shop", func(f *fixture) { f.cluster.Backups = nil }},
+	{"no mirror", "unknown ReportMissing shop", func(f *fixture) { f.cluster.Mirrors = nil }},
+	{"silent mirror", "warning MirrorFailing shop", func(f *fixture) { f.cluster.Mirrors[0].Reported = now.Add(-time.Minute) }},
+	{"failing mirror", "critical MirrorFailing shop", func(f *fixture) { f.cluster.Mirrors[0].Error = "x" }},
+	{"slow mirror", "warning MirrorLagging shop", func(f *fixture) { f.cluster.Mirrors[0].AsOf = now.Add(-time.Minute) }},
+	{"unfit standby", "warning StandbyUnfit shop", func(f *fixture) { f.cluster.Standby = fitness.Findings{{Severity: fitness.Unfit, Message: "x"}} }},
+	{"unchecked standby", "unknown ReportMissing shop", func(f *fixture) { f.cluster.Standby = fitness.Findings{{Severity: fitness.Unknown, Message: "x"}} }},
+	{"stalled standby", "warning StandbyStalled shop", func(f *fixture) { f.primary.Vitals.StandbyError = "x" }},
+	{"not renewed", "warning CertificateExpiring shop", func(f *fixture) { f.cluster.Certificates[0].All[0].Until = now.Add(day) }},
+})
+
+// lasting makes the facts so far begin some time ago. Without it, no level waits for its duration.
+func (f *fixture) lasting(d time.Duration) {
+	f.Pending = []wire.Condition{}
+	f.Follow(Derive(f.Facts))
+	for _, conditions := range [][]wire.Condition{f.Previous, f.Pending} {
+		for i := range conditions {
+			conditions[i].Since = f.Now.Add(-d)
+		}
+	}
+}
+
 func TestDerive(t *testing.T) {
-	failure, seen := errors.New("x"), map[string]bool{}
-	for _, c := range []struct {
-		name, want string
-		change     func(*fixture)
-	}{
-		{"healthy", "", func(f *fixture) {}},
-		{"no report", "unknown ReportMissing", func(f *fixture) { f.Installation = &Installation{Unreported: true} }},
-		{"no quorum", "critical NoQuorum", func(f *fixture) { f.Installation.Quorum, f.Fleet = false, nil }},
-		{"lost etcd", "critical EtcdDataLost", func(f *fixture) { f.Installation.Quorum, f.Installation.DataLost = false, true }},
-		{"recovery", "critical RecoveryUnfinished", func(f *fixture) { f.Installation.Recovering = true }},
-		{"rotation", "warning ChangeUnfinished", func(f *fixture) { f.Installation.Pending = "x" }},
-		{"two voters", "warning NotRedundant", func(f *fixture) { f.machine.Voter = false }},
-		{"dead voter", "warning MachineDown a", func(f *fixture) { f.machine.Up = false }},
-		{"dead member", "warning VoterDown a", func(f *fixture) { f.machine.Serving = false }},
-		{"waiting", "warning MachineNotReady a", func(f *fixture) { f.machine.Problem = "x" }},
-		{"dead agent", "warning AgentDown a", func(f *fixture) { delete(f.Fleet.Hosts, "a") }},
-		{"halted", "critical ControlPlaneHalted", func(f *fixture) { f.Fleet.Control.Halted = "why" }},
-		{"corrupt member", "critical EtcdMembersDiffer", func(f *fixture) { f.Fleet.Control.Differing = []string{"main"} }},
-		{"no control plane", "warning NoControlPlane", func(f *fixture) { f.Fleet.Elected = false }},
-		{"older server", "unknown ReportMissing a", func(f *fixture) { f.machine.Vitals = nil }},
-		{"old measurement", "unknown ReportMissing a", func(f *fixture) { f.machine.Vitals.Age = time.Minute }},
-		{"unreadable disk", "unknown ReportMissing a", func(f *fixture) { f.machine.Vitals.Disks[0].Error = "x" }},
-		{"full disk", "critical DiskSpace a", func(f *fixture) { f.machine.Vitals.Disks[0].Free = 1 << 20 }},
-		{"low disk", "warning DiskSpace a", func(f *fixture) { f.machine.Vitals.Disks[0].Free = 5 << 30 }},
-		{"only the reserve", "warning DiskSpace a", func(f *fixture) { f.machine.Vitals.NoTempSpace = true }},
-		{"full etcd", "critical EtcdSpace a", func(f *fixture) { f.machine.Vitals.EtcdFull = true }},
-		{"filling etcd", "warning EtcdSpace a", func(f *fixture) { f.machine.Vitals.EtcdInUse = 201 }},
-		{"heads add up", "warning QuotaTooSmall", func(f *fixture) { f.Fleet.Clusters = append(f.Fleet.Clusters, *f.cluster) }},
-		{"no bucket", "critical BucketUnreachable a", func(f *fixture) { f.machine.Vitals.BucketError = "x" }},
-		{"unchecked bucket", "unknown ReportMissing a", func(f *fixture) { f.machine.Vitals.BucketChecked = false }},
-		{"expired", "critical CertificateExpiring a", func(f *fixture) { f.machine.Certificates = now }},
-		{"old CA", "warning CertificateExpiring a", func(f *fixture) { f.machine.Vitals.CAExpiry = now.Add(30 * day) }},
-		{"unreadable fleet", "unknown ReportMissing", func(f *fixture) { f.Fleet = &Fleet{Err: failure} }},
-		{"unreadable cluster", "unknown ReportMissing shop", func(f *fixture) { f.cluster.Err = failure }},
-		{"no primary", "critical NoPrimary shop", func(f *fixture) { f.shard.Leader = nil }},
-		{"shard without slots", "", func(f *fixture) { f.shard.Leader, f.shard.Membership = nil, &admin.Membership{} }},
-		{"unowned slots", "critical SlotsUnserved shop", func(f *fixture) { f.cluster.Live.Unowned.Add(1) }},
-		{"other etcd", "critical EtcdUnavailable shop", func(f *fixture) { f.shard.EtcdError = "x" }},
-		{"loading", "warning ReplicaMissing shop", func(f *fixture) { f.replica.Role = "loading" }},
-		{"lag", "warning ReplicaBehind shop", func(f *fixture) { f.replica.Answer.Vitals.Lag = time.Minute }},
-		{"silent node", "unknown ReportMissing shop", func(f *fixture) { f.replica.Answer = observer.Answer{Err: failure} }},
-		{"older node", "unknown ReportMissing shop", func(f *fixture) { f.primary.Vitals = nil }},
-		{"quarantine", "critical NodeQuarantined shop, warning ReplicaMissing shop", func(f *fixture) { f.replica.Repair.Quarantine = "x" }},
-		{"script", "critical ScriptBlocksNode shop", func(f *fixture) { f.replica.SlowScript.Name = "x" }},
-		{"switching", "warning WritesStopped shop", func(f *fixture) { f.cluster.Nodes[0].WriteStop.Until = now }},
-		{"switched", "warning WritesStopped shop", func(f *fixture) { f.cluster.Nodes[0].WriteStop.Target = "x:1" }},
-		{"no data key", "warning EncryptionBlocked shop", func(f *fixture) { f.replica.Encryption.Waits = "x" }},
-		{"blocked", "warning ChangeBlocked shop", func(f *fixture) { f.cluster.Status.Reason = "x" }},
-		{"full memory", "critical MemorySpace shop", func(f *fixture) { f.primary.Vitals.DataBytes = 100 }},
-		{"full cache", "", func(f *fixture) { f.primary.Vitals.DataBytes, f.primary.Vitals.Policy = 100, "allkeys-lru" }},
-		{"revoked keys", "critical BucketUnreachable shop", func(f *fixture) { f.primary.Vitals.StoreError = "x" }},
-		{"not sealing", "critical SealingStalled shop", func(f *fixture) { f.shard.SealedAt = now.Add(-day) }},
-		{"write after idling", "", func(f *fixture) { f.shard.SealedAt, f.primary.Samples[0].HeadBytes = now.Add(-day), 0 }},
-		{"long segments", "", func(f *fixture) { f.shard.SealedAt, f.primary.Vitals.SegmentAge = now.Add(-day), time.Minute }},
-		{"large head", "warning HeadFilling shop", func(f *fixture) { f.primary.Vitals.HeadBytes = 51 }},
-		{"lost segment", "critical LogIncomplete shop", func(f *fixture) { f.primary.Vitals.MissingEntries = 1 }},
-		{"difference", "critical MemoryDiffers shop", func(f *fixture) { f.shard.Memory = &admin.MemoryStatus{Difference: "x", Do: "y"} }},
-		{"not verified", "warning VerificationOverdue shop", func(f *fixture) { f.shard.Memory = &admin.MemoryStatus{Overdue: true} }},
-		{"damage", "critical StorageDamaged shop", func(f *fixture) { f.cluster.Scrubs[0] = scrub.Status{Damage: []damage.Finding{{Critical: true}, {}}} }},
-		{"failed scrub", "warning ScrubOverdue shop", func(f *fixture) { f.cluster.Scrubs[0] = scrub.Status{Error: "x"} }},
-		{"failed backup", "warning BackupFailing shop", func(f *fixture) { f.cluster.Backups[0].CreatedAt = now }},
-		{"no backup", "warning BackupOld shop", func(f *fixture) { f.cluster.Backups = nil }},
-		{"no mirror", "unknown ReportMissing shop", func(f *fixture) { f.cluster.Mirrors = nil }},
-		{"silent mirror", "warning MirrorFailing shop", func(f *fixture) { f.cluster.Mirrors[0].Reported = now.Add(-time.Minute) }},
-		{"failing mirror", "critical MirrorFailing shop", func(f *fixture) { f.cluster.Mirrors[0].Error = "x" }},
-		{"slow mirror", "warning MirrorLagging shop", func(f *fixture) { f.cluster.Mirrors[0].AsOf = now.Add(-time.Minute) }},
-		{"unfit standby", "warning StandbyUnfit shop", func(f *fixture) { f.cluster.Standby = fitness.Findings{{Severity: fitness.Unfit, Message: "x"}} }},
-		{"unchecked standby", "unknown ReportMissing shop", func(f *fixture) { f.cluster.Standby = fitness.Findings{{Severity: fitness.Unknown, Message: "x"}} }},
-		{"stalled standby", "warning StandbyStalled shop", func(f *fixture) { f.primary.Vitals.StandbyError = "x" }},
-		{"not renewed", "warning CertificateExpiring shop", func(f *fixture) { f.cluster.Certificates[0].All[0].Until = now.Add(day) }},
-	} {
+	seen := map[[2]string]bool{}
+	for _, c := range deriveCases {
 		f := healthy()
 		c.change(f)
 		h := Derive(f.Facts)
 		var got []string
 		for _, found := range h.Conditions {
-			got, seen[found.Code] = append(got, strings.TrimSpace(fmt.Sprintf("%s %s %s%s", found.Severity, found.Code, found.Machine, found.Cluster))), true
-			if found.Advice == "" || strings.ContainsAny(found.Message+found.Advice, "{%") || remedies[found.Code].area == "" {
+			got, seen[[2]string{found.Code, string(found.Severity)}] = append(got, strings.TrimSpace(fmt.Sprintf("%s %s %s%s", found.Severity, found.Code, found.Machine, found.Cluster))), true
+			if found.Advice == "" || strings.ContainsAny(found.Message+found.Advice, "{%") || found.Runbook == "" {
 				t.Errorf("%s: %+v", c.name, found)
+			}
+			if !condition.Of(found.Code).Has(condition.Severity(found.Severity)) {
+				t.Errorf("%s: the row of %s lacks the severity %s", c.name, found.Code, found.Severity)
 			}
 		}
 		if strings.Join(got, ", ") != c.want || !strings.HasPrefix(cmp.Or(c.want, "ok"), string(h.State)) {
@@ -158,10 +189,11 @@ func TestDerive(t *testing.T) {
 			t.Errorf("%s: the machine is %s", c.name, state)
 		}
 	}
-	page, err := os.ReadFile("../../../docs/operating/monitoring.md")
-	for code := range remedies {
-		if !seen[code] || !strings.Contains(string(page), "`"+code+"`") {
-			t.Errorf("%s needs a case here, and an entry in monitoring.md (%v)", code, err)
+	for _, row := range condition.Rows() {
+		for _, level := range row.Levels {
+			if !seen[[2]string{row.Code, string(level.Severity)}] {
+				t.Errorf("no case gives %s %s", level.Severity, row.Code)
+			}
 		}
 	}
 }

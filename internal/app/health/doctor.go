@@ -7,6 +7,7 @@ import (
 
 	"github.com/redoubtdb/redoubt/control/wire"
 	"github.com/redoubtdb/redoubt/internal/app/doctor"
+	"github.com/redoubtdb/redoubt/internal/telemetry/condition"
 )
 
 var (
@@ -30,7 +31,7 @@ func (s subject) adopt(check func(*doctor.Report)) {
 // its code, unless they are more severe. The others get the advice for an installation.
 func Findings(h wire.Health, probed doctor.Report) (all doctor.Report) {
 	for _, c := range h.Conditions {
-		all = append(all, doctor.Finding{Level: levels[c.Severity], Area: remedies[c.Code].area, Text: c.Message, Do: c.Advice, Code: c.Code, Cluster: c.Cluster})
+		all = append(all, doctor.Finding{Level: levels[c.Severity], Area: doctor.Area(condition.Of(c.Code).Area), Text: c.Message, Do: c.Advice, Code: c.Code, Cluster: c.Cluster})
 	}
 	for _, m := range h.Machines {
 		if m.State == wire.SeverityOK {
@@ -44,7 +45,7 @@ func Findings(h wire.Health, probed doctor.Report) (all doctor.Report) {
 		if !slices.ContainsFunc(h.Conditions, func(c wire.Condition) bool {
 			return c.Code == f.Code && c.Cluster == f.Cluster && c.Severity.Compare(severities[f.Level]) >= 0
 		}) {
-			f.Do = complete(cmp.Or(remedies[f.Code].advice, f.Do), f.Cluster, "that machine")
+			f.Do = complete(cmp.Or(condition.Of(f.Code).Advice, f.Do), f.Cluster, "that machine")
 			all = append(all, f)
 		}
 	}

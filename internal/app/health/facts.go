@@ -25,6 +25,8 @@ import (
 type Facts struct {
 	Now      time.Time
 	Previous []wire.Condition // of the last check, for their Since
+	// Pending is that of the last check. If it is nil, conditions are reported however briefly they have lasted.
+	Pending []wire.Condition
 	// Installation is nil without `redoubt server`.
 	Installation *Installation
 	// Fleet is nil if it was not asked for, or etcd has no quorum, or a recovery is unfinished.

@@ -24,9 +24,15 @@ const (
 // Current reports whether a result is recent enough to be shown.
 func Current(h wire.Health, now time.Time) bool { return now.Sub(h.Checked).Abs() <= MaxAge }
 
+// stored is a result in etcd. Earlier versions ignore Pending, and leave it nil when they publish.
+type stored struct {
+	*wire.Health
+	Pending *[]wire.Condition `json:"pending"`
+}
+
 // Publish stores a server's result.
 func Publish(ctx context.Context, etcd clientv3.KV, h wire.Health) error {
-	b, err := json.Marshal(h)
+	b, err := json.Marshal(stored{&h, &h.Pending})
 	if err == nil {
 		_, err = etcd.Put(ctx, publishedKey, string(b))
 	}
@@ -41,7 +47,7 @@ func Published(ctx context.Context, etcd clientv3.KV) (h wire.Health, servers bo
 	} else if err != nil {
 		return h, false, fmt.Errorf("read the installation's health: %w", err)
 	}
-	if kvs := r.Responses[0].GetResponseRange().Kvs; len(kvs) > 0 && json.Unmarshal(kvs[0].Value, &h) != nil {
+	if kvs := r.Responses[0].GetResponseRange().Kvs; len(kvs) > 0 && json.Unmarshal(kvs[0].Value, &stored{&h, &h.Pending}) != nil {
 		h = wire.Health{}
 	}
 	return h, r.Responses[1].GetResponseRange().Count > 0, nil

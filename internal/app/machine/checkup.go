@@ -33,7 +33,7 @@ func (c *checkup) facts(ctx context.Context, state home.State, only string) heal
 	used := map[string]*observer.Observer{}
 	if quorum && !s.Recovering {
 		if last := published(ctx, c.etcd); health.Current(last, f.Now) {
-			f.Previous = last.Conditions
+			f.Follow(last)
 		}
 		f.Fleet = health.Gather(ctx, c.etcd, only, func(name string) *observer.Observer {
 			if used[name] = c.observers[name]; used[name] == nil {

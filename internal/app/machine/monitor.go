@@ -48,7 +48,7 @@ func (s *supervisor) monitor(ctx context.Context) {
 func (s *supervisor) checkHealth(ctx context.Context, c *checkup, last wire.Health) wire.Health {
 	facts := c.facts(ctx, s.state(), "")
 	if facts.Previous == nil {
-		facts.Previous = last.Conditions
+		facts.Follow(last)
 	}
 	h := health.Derive(facts)
 	if facts.Fleet != nil && s.status.Load().Quorum {

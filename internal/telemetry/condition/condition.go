@@ -1,4 +1,8 @@
-// Package condition lists the codes of health conditions. Alerts and scripts rely on them, so they never change.
+// Package condition is the table of health conditions. A [Row] is the single source for the health check's
+// thresholds and advice, for the Prometheus alerts, and for the runbook. Alerts and scripts rely on the codes, so
+// they never change.
+//
+// After a change, run `go test ./deploy/monitoring -run TestGenerated -update`.
 package condition
 
 // Conditions of an installation and its machines.
@@ -53,4 +57,24 @@ const (
 	BucketUnreachable   = "BucketUnreachable"
 	CertificateExpiring = "CertificateExpiring"
 	ReportMissing       = "ReportMissing"
+)
+
+// Conditions of an application's path to its data.
+const (
+	ClientsRefused     = "ClientsRefused"
+	WritesRefused      = "WritesRefused"
+	EndpointDown       = "EndpointDown"
+	PrimaryUnreachable = "PrimaryUnreachable"
+	CertificateInvalid = "CertificateInvalid"
+	ConnectionsFailing = "ConnectionsFailing"
+)
+
+// Risks that applications do not notice yet.
+const (
+	VotersShareZone  = "VotersShareZone"
+	ClockSkew        = "ClockSkew"
+	HeartbeatFailing = "HeartbeatFailing"
+	SnapshotStuck    = "SnapshotStuck"
+	RollbackEnding   = "RollbackEnding"
+	DiskSlow         = "DiskSlow"
 )
