@@ -25,7 +25,7 @@ func Health(state wire.Severity, conditions []wire.Condition) string {
 	return fmt.Sprintf("%s (%s)", state, strings.Join(codes, ", "))
 }
 
-// PrintHealth prints a state, and each condition with its advice.
+// PrintHealth prints a state, and each condition with its advice and its runbook.
 func PrintHealth(w io.Writer, state wire.Severity, conditions []wire.Condition) error {
 	lines := []string{"", "Health: " + string(state)}
 	for _, c := range conditions {
@@ -34,6 +34,9 @@ func PrintHealth(w io.Writer, state wire.Severity, conditions []wire.Condition) 
 			title += " in " + c.Cluster
 		}
 		lines = append(lines, "", fmt.Sprintf("%-8s  %s, since %s", c.Severity, title, output.Time(c.Since)), "          "+c.Message, "       -> "+c.Advice)
+		if c.Runbook != "" {
+			lines = append(lines, "          Runbook: "+c.Runbook)
+		}
 	}
 	for _, line := range lines {
 		if _, err := fmt.Fprintln(w, printable.Line(line)); err != nil {
