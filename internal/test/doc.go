@@ -8,6 +8,7 @@
 //	typecheck    type-checks the source for other platforms
 //	logtest      a log on real storage that a test writes entry by entry
 //	ledger       a writer that checks that no acknowledged write is lost
+//	runbooks     follows the runbook of a health condition that a test has caused
 //	luagen       generates Lua programs, to compare scripts with Redis
 //	sim          a whole shard under virtual time, with in-memory etcd, S3 and network
 //	placement    tests that the primary stays near etcd's leader, in that simulation
