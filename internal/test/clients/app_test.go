@@ -81,7 +81,11 @@ func startApp(t *testing.T, library string, s settings) *app {
 	path, args := program(t, library)
 	return startProgram(t, testenv.Command{
 		Name: library, Path: path, Args: args,
-		Env: []string{"NODE_PATH=" + filepath.Join(testenv.Root(t), ".tools", "clients", "node_modules")},
+		Env: []string{
+			"NODE_PATH=" + filepath.Join(testenv.Root(t), ".tools", "clients", "node_modules"),
+			// redis-py parses the system's CAs for each connection, which takes 0.1 s of CPU time. No test needs them.
+			"SSL_CERT_FILE=" + os.DevNull,
+		},
 	}, s)
 }
 

@@ -48,6 +48,7 @@ var events = []event{
 			m.Terminate(20 * time.Second)
 			m.Restart()
 			c.AwaitSettled()
+			goOn(c.t, c.apps) // otherwise a client that is still reconnecting adds the gaps of several restarts
 		}
 	}},
 	primaryKilled,
@@ -85,6 +86,7 @@ func TestClients(t *testing.T) {
 			c.reportTo(t)
 			b := startBalancer(t, c.Nodes)
 			apps := startApps(c, b, w)
+			c.apps = apps
 			for _, e := range events {
 				if !e.happensTo(w) {
 					continue

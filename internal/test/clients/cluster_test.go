@@ -20,6 +20,8 @@ type testCluster struct {
 	*cluster.Cluster
 	t   *testing.T
 	tls *testenv.TLS
+	// apps must be served again between the steps of an event.
+	apps []*app
 }
 
 func startCluster(t *testing.T) *testCluster {
@@ -30,7 +32,7 @@ func startCluster(t *testing.T) *testCluster {
 // startClusterOf is startCluster with another version, lease or flags.
 func startClusterOf(t *testing.T, o cluster.NodeOptions) *testCluster {
 	t.Helper()
-	c := &testCluster{cluster.Start(t, clusterName, 3, cluster.NoTLS), t, testenv.NewTLS(t)}
+	c := &testCluster{Cluster: cluster.Start(t, clusterName, 3, cluster.NoTLS), t: t, tls: testenv.NewTLS(t)}
 	o.TLS, o.PrimaryPort, o.SentinelPort = c.tls, true, true
 	for range 3 {
 		c.StartNode(o)
