@@ -16,6 +16,8 @@ import (
 
 const (
 	repairPoll = 200 * time.Millisecond
+	// electionTimeout bounds the wait for an election, after which the shard counts as having no primary.
+	electionTimeout = 30 * time.Second
 	// withdrawTimeout bounds the withdrawal of an interrupted request, which otherwise expires.
 	withdrawTimeout = 2 * time.Second
 )
@@ -77,6 +79,14 @@ func (st repairState) halted() *etcdfence.NodeInfo {
 	return st.find(func(n etcdfence.NodeInfo) bool { return n.Repair.Halted && n.Repair.Generation >= st.record.Generation })
 }
 
+// electing reports that the shard has no primary, but a node with data that may become it. That node may have the only
+// copy of acknowledged writes, so a repair must not fall back to the log before the election is over.
+func (st repairState) electing() bool {
+	return st.Leader == nil && st.find(func(n etcdfence.NodeInfo) bool {
+		return n.Repair.Quarantine == "" && n.Role != node.RoleLoading.String()
+	}) != nil
+}
+
 // differs reports a difference other than that of replicas which reload by themselves.
 func (st repairState) differs() bool {
 	return st.verdict.Last.Differs() && st.verdict.Last.Outcome != verdict.ReplicaDiffers
@@ -108,6 +118,8 @@ func (st repairState) plan(keep etcdfence.RepairAction) (*etcdfence.RepairReques
 		return nil, nil
 	case standby && keep == etcdfence.KeepPrimary:
 		return nil, errors.New("a standby has no version of its own: repair the primary region, and then use --keep log here")
+	case st.electing() && keep == etcdfence.KeepPrimary:
+		return nil, errors.New("the shard is still electing a primary: leave its nodes running, see `redoubt status`, and try again")
 	case halted != nil && st.Leader == nil && keep == etcdfence.KeepPrimary:
 		return nil, errors.New("the shard has no primary whose version could be kept: use --keep log")
 	case halted != nil && st.Leader == nil:
@@ -191,6 +203,10 @@ func (r repairRun) await(ctx context.Context, what string, done func(repairState
 
 // begin returns the request to wait for, or nil if nothing differs.
 func (r repairRun) begin(ctx context.Context, keep etcdfence.RepairAction) (*etcdfence.RepairRequest, error) {
+	began := time.Now()
+	if _, err := r.await(ctx, "waiting for a primary", func(st repairState) bool { return !st.electing() || time.Since(began) > electionTimeout }); err != nil {
+		return nil, err
+	}
 	st, err := r.await(ctx, "waiting for an automatic repair", func(st repairState) bool {
 		q := st.record.Request
 		return !q.Running(st.nodes) || q.Action == etcdfence.KeepPrimary || q.Action == etcdfence.KeepLog

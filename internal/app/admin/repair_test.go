@@ -10,6 +10,7 @@ import (
 )
 
 func TestRepairIsRefused(t *testing.T) {
+	halted := etcdfence.NodeInfo{ID: "b", Repair: etcdfence.NodeRepair{Quarantine: "why", Halted: true}}
 	for advice, c := range map[string]struct {
 		keep   etcdfence.RepairAction
 		change func(*repairState)
@@ -18,6 +19,12 @@ func TestRepairIsRefused(t *testing.T) {
 		"use --keep primary":        {etcdfence.KeepLog, func(st *repairState) { st.verdict.Last.Outcome = verdict.StorageDiffers }},
 		"failover --to a":           {etcdfence.KeepPrimary, func(st *repairState) { st.Leader.NodeID = "b" }},
 		"version without repairs":   {etcdfence.KeepLog, func(st *repairState) { st.nodes = []etcdfence.NodeInfo{{ID: "a"}} }},
+		"still electing": {etcdfence.KeepPrimary, func(st *repairState) {
+			st.Leader, st.nodes = nil, []etcdfence.NodeInfo{{ID: "a", Role: "replica"}, halted}
+		}},
+		"use --keep log": {etcdfence.KeepPrimary, func(st *repairState) {
+			st.Leader, st.nodes = nil, []etcdfence.NodeInfo{{ID: "a", Role: "loading"}, halted}
+		}},
 	} {
 		var st repairState
 		st.Leader = &etcdfence.Leader{NodeID: "a"}
