@@ -18,6 +18,7 @@
 //	placement/<nnnn>                 the name of a shard's etcd cluster; absent: main
 //	pauses/<id>                      for how long primaries should start no append, see Cut; on a lease
 //	reshard                          the last resharding job, see package internal/app/reshard
+//	export                           the targets that an export has promoted; it outlives the cluster
 //	upgrade                          JSON level.Hold: the format level that shards may rise to
 //	users/<name>                     JSON User; only read here, the control plane writes them
 //	parameters/<name>                JSON: a value as CONFIG SET takes it, for --managed-parameters

@@ -61,7 +61,7 @@ func spend(left *uint8) bool {
 	return true
 }
 
-// passTime lets half a lease pass, by the fastest clock. A suspended node's monotonic clock stands still.
+// passTime lets half a lease pass, by the fastest clock. A suspended node's monotonic clock does not advance.
 func (m *election) passTime(s electionState, suspended int) {
 	for i := range s.nodes {
 		d := electionTTL / 2 * time.Duration(100-m.slower[i]) / 100

@@ -67,8 +67,8 @@ func FirstShared(infos []SegmentInfo) uint64 {
 // one that holds what its successor's holds. Only of segments that overlap is
 // anything read, so it takes as long as there are such.
 //
-// A segment that is gone by now, damaged or unreadable is passed over: whoever needs it will say
-// so. Errors: wal.ErrNewerFormat, those of S3.
+// It skips a segment that is missing, damaged or unreadable, because the reader that needs it reports
+// that. Errors: wal.ErrNewerFormat, those of S3.
 func (s *Shard) FindFork(ctx context.Context, infos []SegmentInfo) (*Fork, error) {
 	for _, o := range overlaps(infos) {
 		var at [2]wal.Position
