@@ -100,6 +100,8 @@ const (
 	DataCreated = "created" // no data existed under the cluster's name
 	DataFound   = "found"   // data existed, and the creation has not succeeded: deleting the cluster keeps the data
 	DataAdopted = "adopted" // data existed, and the creation has succeeded
+	// DataUnmirrored means that the installation was rebuilt from mirrors, and that this cluster had none.
+	DataUnmirrored = "unmirrored"
 )
 
 // ReshardingStatus is the progress of a resharding. The totals are 0 until its moves are planned.

@@ -69,6 +69,8 @@ type MachineHealth struct {
 	Version      string    `json:"version,omitempty"`
 	Certificates time.Time `json:"certificates_expire,omitzero"`
 	Disks        []Disk    `json:"disks,omitempty"`
+	// ClockOffset is by how many seconds its clock was ahead of Health.Checked, or behind if negative.
+	ClockOffset int64 `json:"clock_offset_seconds,omitempty"`
 }
 
 // Disk is a file system that a machine writes to.

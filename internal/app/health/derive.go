@@ -21,7 +21,7 @@ const (
 
 // Derive returns the health that follows from the facts.
 func Derive(f Facts) wire.Health {
-	h := wire.Health{Checked: f.Now.UTC(), Conditions: []wire.Condition{}, Pending: []wire.Condition{}, Machines: []wire.MachineHealth{}, Clusters: []wire.ClusterHealth{}}
+	h := wire.Health{Checked: f.Now.Add(f.Installation.correction()).UTC(), Conditions: []wire.Condition{}, Pending: []wire.Condition{}, Machines: []wire.MachineHealth{}, Clusters: []wire.ClusterHealth{}}
 	all := subject{health: &h, past: history{f.Previous, f.Pending}}
 	if f.Installation != nil {
 		all.checkInstallation(*f.Installation, f.Fleet)

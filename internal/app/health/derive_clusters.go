@@ -17,6 +17,8 @@ func (s subject) checkCluster(c Cluster) {
 	before := len(s.health.Conditions)
 	switch {
 	case !c.ShouldServe():
+	case c.unmirrored():
+		s.reportUnmirrored(c)
 	case c.Err != nil:
 		s.add(condition.ReportMissing, unknown, "the cluster cannot be read from etcd: %v", c.Err)
 	default:
@@ -28,10 +30,12 @@ func (s subject) checkCluster(c Cluster) {
 		}
 		s.checkScrubs(c)
 		s.checkBackups(c)
+		s.checkSnapshotTimes(c)
+		s.checkRollback(c)
 		s.checkMirrors(c)
 		s.checkCertificates(c)
 	}
-	if c.Status.Reason != "" {
+	if c.Status.Reason != "" && !c.unmirrored() {
 		s.add(condition.ChangeBlocked, warning, "%s", c.Status.Reason)
 	}
 	state, status := wire.StateOf(s.health.Conditions[before:]), cmp.Or(c.Status.Status, spec.Creating)
@@ -46,13 +50,14 @@ func (s subject) checkCluster(c Cluster) {
 
 func (s subject) checkShard(c Cluster, shard admin.ShardStatus) {
 	var primary *Node
+	var serving []string
 	replicas := 0
 	nodes := slices.DeleteFunc(slices.Clone(c.Nodes), func(n Node) bool { return n.Shard != shard.Shard })
 	for _, n := range nodes {
 		if shard.Leader != nil && n.ID == shard.Leader.ID {
-			primary = &n
+			primary, serving = &n, append(serving, n.ID)
 		} else if n.Role == "replica" && n.Repair.Quarantine == "" {
-			replicas++
+			replicas, serving = replicas+1, append(serving, n.ID)
 		}
 	}
 	switch m := shard.Membership; {
@@ -65,14 +70,14 @@ func (s subject) checkShard(c Cluster, shard admin.ShardStatus) {
 		s.add(condition.SlotsUnserved, critical, "%s holds requests until all other shards have acknowledged its recovery", s.part)
 	case primary == nil:
 		s.add(condition.ReportMissing, unknown, "the primary %s is not registered", shard.Leader.ID)
-	case replicas < c.Spec.NumReplicasPerShard:
+	case replicas+c.expectedNodes(shard.Shard, serving, s.now()) < c.Spec.NumReplicasPerShard:
 		s.add(condition.ReplicaMissing, warning, "%s has %d of %d replicas", s.part, replicas, c.Spec.NumReplicasPerShard)
 	}
 	if primary != nil && primary.Answer.Vitals != nil {
 		s.checkPrimary(primary.Answer.Report, shard)
 	}
 	for _, n := range nodes {
-		s.in(n.ID).checkNode(n)
+		s.in(n.ID).checkNode(c, n)
 	}
 	s.checkVerification(shard)
 }
@@ -108,7 +113,7 @@ func headAge(samples []insight.Sample) (age time.Duration) {
 	return age
 }
 
-func (s subject) checkNode(n Node) {
+func (s subject) checkNode(c Cluster, n Node) {
 	if what, do := admin.Quarantine(s.cluster, n.NodeInfo); what != "" {
 		s.advise(condition.NodeQuarantined, critical, what, do)
 	}
@@ -122,12 +127,13 @@ func (s subject) checkNode(n Node) {
 		s.add(condition.EncryptionBlocked, warning, "encryption is blocked on %s: %s", n.ID, n.Encryption.Waits)
 	}
 	var v insight.Vitals
+	planned := c.inTransition(n, s.now())
 	switch a := n.Answer; {
+	case planned && (a.Err != nil || a.Busy):
 	case a.Err != nil:
 		s.add(condition.ReportMissing, unknown, "node %s: %v", n.ID, a.Err)
 	case a.Vitals == nil:
-		s.advise(condition.ReportMissing, unknown, n.ID+" runs an earlier version, so its sealing and its limits are not checked",
-			"Finish the upgrade. `redoubt cluster show {cluster}` shows each node's version.")
+		s.advise(condition.ReportMissing, unknown, n.ID+" runs an earlier version, so its sealing and its limits are not checked", olderNodeAdvice(c))
 	case a.Busy:
 		s.add(condition.ReportMissing, unknown, "%s is busy with a slow command, so its report is old", n.ID)
 	default:
@@ -136,7 +142,7 @@ func (s subject) checkNode(n Node) {
 	if v.StoreError != "" || n.ObjectStorage == "away" {
 		s.add(condition.BucketUnreachable, critical, "%s cannot access the bucket: %s", n.ID, cmp.Or(v.StoreError, "its requests fail"))
 	}
-	if v.Lag > condition.MaxReplicaLag && n.Role == "replica" {
+	if v.Lag > condition.MaxReplicaLag && n.Role == "replica" && !planned {
 		s.add(condition.ReplicaBehind, warning, "%s is %v behind", n.ID, v.Lag.Round(time.Second))
 	}
 	if v.StandbyError != "" {

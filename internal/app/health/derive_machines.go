@@ -12,7 +12,7 @@ import (
 )
 
 func (s subject) checkInstallation(in Installation, fleet *Fleet) {
-	voters := 0
+	voters, causes := 0, findCauses(in)
 	for _, m := range in.Machines {
 		if m.Voter {
 			voters++
@@ -24,7 +24,7 @@ func (s subject) checkInstallation(in Installation, fleet *Fleet) {
 	case in.DataLost:
 		s.add(condition.EtcdDataLost, critical, "most voters have lost etcd's data, so all clusters reject writes")
 	case !in.Quorum:
-		s.add(condition.NoQuorum, critical, "server %s reaches no quorum of etcd, without which clusters reject writes and cannot be checked", in.SeenFrom)
+		s.advise(condition.NoQuorum, critical, "server "+in.SeenFrom+" reaches no quorum of etcd, without which clusters reject writes and cannot be checked", causes.quorumAdvice(in.Machines))
 	case in.Recovering:
 		s.add(condition.RecoveryUnfinished, critical, "etcd was replaced, and the clusters are not recovered yet")
 	case voters < condition.RedundantVoters:
@@ -36,12 +36,25 @@ func (s subject) checkInstallation(in Installation, fleet *Fleet) {
 	if fleet != nil {
 		s.checkQuota(in.Machines, fleet.Clusters)
 	}
+	s.checkZones(in.Machines)
+	s.checkBucketClock(causes.skews[""])
+	correction := in.correction()
 	for _, m := range in.Machines {
 		before := len(s.health.Conditions)
 		s.machine = m.Name
-		s.checkMachine(m, in.Quorum, fleet)
+		s.checkCauses(m, causes)
+		s.checkPresence(m, in, fleet, causes)
+		if m.Up {
+			s.checkReport(m, in.Quorum)
+		}
 		if m.State = wire.StateOf(s.health.Conditions[before:]); m.Vitals != nil {
 			m.Disks = m.Vitals.Disks
+		}
+		if m.State == wire.SeverityOK && m.Restarting && (m.Problem != "" || m.Vitals == nil) {
+			m.State = unknown
+		}
+		if m.Clock != nil {
+			m.ClockOffset = int64(m.Clock.From(Offset{correction, correction}).Certain() / time.Second)
 		}
 		s.health.Machines = append(s.health.Machines, m.MachineHealth)
 	}
@@ -71,15 +84,18 @@ func (s subject) checkQuota(machines []Machine, clusters []Cluster) {
 	}
 }
 
-func (s subject) checkMachine(m Machine, quorum bool, fleet *Fleet) {
-	risk := ""
+// checkPresence reports a machine that does not play its part, unless that is planned, or its cause is reported.
+func (s subject) checkPresence(m Machine, in Installation, fleet *Fleet, c causes) {
+	risk, quorum := "", in.Quorum
 	if m.Voter && quorum {
 		risk = ", and writes stop if another voter fails"
 	}
 	switch {
+	case m.Restarting, c.breaksTLS(m.Name), m.heldUp() && len(c.slowDisks) > 0:
+	case !m.Up && m.Clock != nil && c.breaksTLS(in.SeenFrom):
+		s.advise(condition.ReportMissing, unknown, fmt.Sprintf("server %s is running, but cannot be checked from %s, whose clock is wrong", m.Name, in.SeenFrom), "Run `redoubt status` on {machine}.")
 	case !m.Up:
 		s.add(condition.MachineDown, warning, "%s %s does not answer at %s%s", m.Role, m.Name, m.Address, risk)
-		return
 	case m.Voter && quorum && !m.Serving:
 		s.add(condition.VoterDown, warning, "the etcd member of %s does not vote%s: %s", m.Name, risk, m.Problem)
 	case m.Problem != "":
@@ -87,8 +103,12 @@ func (s subject) checkMachine(m Machine, quorum bool, fleet *Fleet) {
 	case fleet != nil && fleet.Err == nil && fleet.Hosts[m.Name].ID == "":
 		s.add(condition.AgentDown, warning, "the agent of %s is not registered, so its nodes are not restarted", m.Name)
 	}
+}
+
+func (s subject) checkReport(m Machine, quorum bool) {
 	s.in("certificates").checkExpiry(m.Certificates, condition.CertificateMargin, "Run `redoubt server renew {machine}`, which prints why the renewal fails.")
 	switch v := m.Vitals; {
+	case m.Restarting && (v == nil || !v.BucketChecked):
 	case v == nil:
 		s.advise(condition.ReportMissing, unknown, fmt.Sprintf("server %s is starting or runs an earlier version, and has not reported its disks", m.Name),
 			"If that lasts, install this version on it, and run `redoubt server restart {machine}`.")
@@ -96,6 +116,7 @@ func (s subject) checkMachine(m Machine, quorum bool, fleet *Fleet) {
 		s.advise(condition.ReportMissing, unknown, fmt.Sprintf("server %s last measured its disks %v ago", m.Name, v.Age.Round(time.Second)), "Look for a disk that hangs on {machine}.")
 	default:
 		s.checkVitals(*v)
+		s.checkJobs(*v, quorum)
 	}
 }
 

@@ -15,6 +15,7 @@ import (
 	"github.com/redoubtdb/redoubt/control/wire"
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/app/admin"
+	"github.com/redoubtdb/redoubt/internal/storage/level"
 	"github.com/redoubtdb/redoubt/internal/storage/region/mirror"
 	"github.com/redoubtdb/redoubt/internal/storage/region/pairing/fitness"
 	"github.com/redoubtdb/redoubt/internal/storage/scrub"
@@ -42,6 +43,8 @@ type Installation struct {
 	Recovering bool
 	Pending    string // what an operator has yet to do for a rotation or a changed setting
 	Machines   []Machine
+	// BucketClock is the checking machine's own reading, if it has one.
+	BucketClock *Offset
 }
 
 // Machine is one server. The State and Disks of its MachineHealth are not set.
@@ -51,6 +54,10 @@ type Machine struct {
 	Serving   bool // its etcd member follows a leader
 	Problem   string
 	Vitals    *Vitals // nil if it is down, or runs an earlier version
+	// Clock is relative to the checking machine's, or nil. It can be read even if TLS fails, so that Up is false.
+	Clock *Offset
+	// Restarting is set during `redoubt server restart`, for at most condition.ServerRestartTime.
+	Restarting bool
 }
 
 // Vitals are a server's measurements of its own machine. Servers exchange the JSON form.
@@ -62,12 +69,30 @@ type Vitals struct {
 	EtcdInUse int64 `json:"etcd_in_use,omitempty"`
 	EtcdQuota int64 `json:"etcd_quota,omitempty"`
 	EtcdFull  bool  `json:"etcd_full,omitempty"`
+	// These two come from the member's metrics, which it serves also while its requests time out.
+	EtcdHasLeader bool  `json:"etcd_has_leader,omitempty"`
+	Syncs         Syncs `json:"syncs_ns,omitempty"`
+
+	// Time is the machine's clock at the moment of its answer, and BucketClock is relative to that.
+	Time        time.Time `json:"time,omitzero"`
+	BucketClock *Offset   `json:"bucket_clock,omitempty"`
+	// Only etcd's leader writes the heartbeat.
+	HeartbeatError      string            `json:"heartbeat_error,omitempty"`
+	HeartbeatFailingFor time.Duration     `json:"heartbeat_failing_for_ns,omitempty"`
+	Snapshots           []SnapshotProcess `json:"snapshots,omitempty"`
 
 	BucketChecked bool      `json:"bucket_checked"`
 	BucketError   string    `json:"bucket_error,omitempty"`
 	CAExpiry      time.Time `json:"ca_expiry,omitzero"`
 	// Age is the time since the measurement, by the machine's own clock.
 	Age time.Duration `json:"age_ns"`
+}
+
+// SnapshotProcess is a child of a control plane that creates or deletes snapshots.
+type SnapshotProcess struct {
+	PID     int           `json:"pid"`
+	Cluster string        `json:"cluster"`
+	Idle    time.Duration `json:"idle_ns"` // for how long it has used almost no CPU time
 }
 
 // Fleet is what the control plane manages.
@@ -84,6 +109,9 @@ type Cluster struct {
 	Spec         spec.Cluster
 	Status       spec.ClusterStatus
 	Created      time.Time
+	Version      int64     // of Spec
+	Updated      time.Time // when Spec last changed
+	Processes    []Process
 	Deleting     bool
 	Backups      []spec.SnapshotStatus
 	Certificates []Certificate
@@ -95,6 +123,7 @@ type Cluster struct {
 	Scrubs  map[int]scrub.Status
 	Mirrors []mirror.Status
 	Standby fitness.Findings
+	Hold    level.Hold
 }
 
 // ShouldServe reports whether the cluster has been created, and is not being deleted.

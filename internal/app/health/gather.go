@@ -3,6 +3,7 @@ package health
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"maps"
 	"slices"
 	"time"
@@ -13,19 +14,26 @@ import (
 	"github.com/redoubtdb/redoubt/control/fleet"
 	"github.com/redoubtdb/redoubt/control/spec"
 	"github.com/redoubtdb/redoubt/control/store"
+	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/app/admin"
+	"github.com/redoubtdb/redoubt/internal/base/backoff"
 	"github.com/redoubtdb/redoubt/internal/crypto/pki"
 	"github.com/redoubtdb/redoubt/internal/storage/clusterlog"
+	"github.com/redoubtdb/redoubt/internal/storage/level"
 	"github.com/redoubtdb/redoubt/internal/storage/region/mirror"
 	"github.com/redoubtdb/redoubt/internal/storage/region/pairing/pairstore"
 	"github.com/redoubtdb/redoubt/internal/storage/scrub"
 	"github.com/redoubtdb/redoubt/node/observer"
+	"github.com/redoubtdb/redoubt/wal"
 )
 
 const (
 	// GatherTimeout bounds Gather.
 	GatherTimeout  = 12 * time.Second
 	clustersAtOnce = 16
+	// A shard has no primary for a moment of each planned failover. Gather looks again during its first handoverTime.
+	handoverTime = 2 * time.Second
+	handoverPoll = 250 * time.Millisecond
 	// candidatesPrefix has a key for each running control plane, of which the oldest is elected.
 	candidatesPrefix = "/redoubt-control/leader/"
 )
@@ -40,19 +48,36 @@ func Gather(ctx context.Context, etcd *clientv3.Client, only string, observerOf 
 		return &Fleet{Err: err}
 	}
 	f.Clusters = slices.DeleteFunc(f.Clusters, func(c Cluster) bool { return only != "" && c.Spec.Name != only })
+	settled := time.Now().Add(handoverTime)
 	var reads errgroup.Group
 	reads.SetLimit(clustersAtOnce)
 	for i := range f.Clusters {
 		if c := &f.Clusters[i]; c.ShouldServe() {
 			o := observerOf(c.Spec.Name)
 			reads.Go(func() error {
-				c.Err = c.readLive(ctx, etcd, o)
+				c.Err = c.readLive(ctx, etcd, o, settled)
 				return nil
 			})
 		}
 	}
 	_ = reads.Wait() // each cluster has its own error
+	if slices.ContainsFunc(f.Clusters, Cluster.lacksNodes) {
+		f.catchUp(ctx, etcd)
+	}
 	return f
+}
+
+// catchUp adds the steps that the control plane has taken while the nodes were being asked.
+func (f *Fleet) catchUp(ctx context.Context, etcd *clientv3.Client) {
+	later, err := readFleet(ctx, etcd)
+	if err != nil {
+		return // the first reading stands
+	}
+	for i, c := range f.Clusters {
+		if at := slices.IndexFunc(later.Clusters, func(l Cluster) bool { return l.Spec.Name == c.Spec.Name }); at >= 0 {
+			f.Clusters[i].addSteps(later.Clusters[at])
+		}
+	}
 }
 
 // GatherHosts is Gather without the clusters.
@@ -97,6 +122,7 @@ func readFleet(ctx context.Context, etcd *clientv3.Client) (*Fleet, error) {
 	for _, r := range clusters {
 		name := r.Spec.Name
 		c := Cluster{Spec: r.Spec, Created: r.Created, Deleting: r.Deleting != nil, Backups: backups[name], Certificates: certificatesOf(name, hosts)}
+		c.Version, c.Updated, c.Processes = r.Version, r.Updated, processesOf(name, hosts)
 		_ = json.Unmarshal(r.Status, &c.Status) // a new cluster has none
 		f.Clusters = append(f.Clusters, c)
 	}
@@ -132,9 +158,12 @@ func certificatesOf(cluster string, hosts fleet.Overview) (all []Certificate) {
 	return all
 }
 
-func (c *Cluster) readLive(ctx context.Context, etcd *clientv3.Client, o *observer.Observer) error {
+func (c *Cluster) readLive(ctx context.Context, etcd *clientv3.Client, o *observer.Observer, settled time.Time) error {
 	cluster := admin.Open(clusterlog.Open(etcd, nil, nil, c.Spec.Name, nil))
 	live, nodes, err := cluster.Overview(ctx)
+	for err == nil && betweenPrimaries(live, nodes) && time.Now().Before(settled) && backoff.Sleep(ctx, handoverPoll) == nil {
+		live, nodes, err = cluster.Overview(ctx)
+	}
 	if err != nil {
 		return err
 	}
@@ -154,6 +183,10 @@ func (c *Cluster) readLive(ctx context.Context, etcd *clientv3.Client, o *observ
 	}
 	if c.Standby, err = pairstore.Findings(ctx, etcd, c.Spec.Name); err != nil {
 		return err
+	}
+	unchanged := func(h level.Hold) level.Hold { return h } // so nothing is written
+	if c.Hold, err = etcdfence.OpenCluster(etcd, c.Spec.Name, etcdfence.Options{}).UpdateHold(ctx, unchanged); err != nil && !errors.Is(err, wal.ErrCorrupt) {
+		return err // a damaged hold finalizes nothing
 	}
 	c.Live, c.Scrubs = live, scrubs.Shards
 	for i, answer := range o.Vitals(ctx, nodes) {

@@ -22,7 +22,17 @@ const (
 )
 
 // Current reports whether a result is recent enough to be shown.
-func Current(h wire.Health, now time.Time) bool { return now.Sub(h.Checked).Abs() <= MaxAge }
+func Current(h wire.Health, now time.Time) bool { return Age(h, now) <= MaxAge }
+
+// Age returns how old a result is. The reader may be on a machine whose clock the result reports as wrong, so the
+// time of the check counts by each machine's clock.
+func Age(h wire.Health, now time.Time) time.Duration {
+	age := now.Sub(h.Checked).Abs()
+	for _, m := range h.Machines {
+		age = min(age, now.Sub(h.Checked.Add(time.Duration(m.ClockOffset)*time.Second)).Abs())
+	}
+	return age
+}
 
 // stored is a result in etcd. Earlier versions ignore Pending, and leave it nil when they publish.
 type stored struct {

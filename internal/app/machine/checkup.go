@@ -29,7 +29,7 @@ type checkup struct {
 // facts covers all machines, and all clusters unless only names one.
 func (c *checkup) facts(ctx context.Context, state home.State, only string) health.Facts {
 	s, quorum := c.survey(ctx, state.View)
-	f := health.Facts{Installation: describeMachines(ctx, c.peers, state.Self, s, quorum), Now: time.Now()}
+	f := health.Facts{Installation: describeMachines(ctx, c.etcd, c.peers, state.Self, s, quorum), Now: time.Now()}
 	used := map[string]*observer.Observer{}
 	if quorum && !s.Recovering {
 		if last := published(ctx, c.etcd); health.Current(last, f.Now) {
@@ -74,7 +74,7 @@ func (c *checkup) survey(ctx context.Context, saved roster.View) (s roster.Surve
 }
 
 // describeMachines adds the vitals of the machines that have answered a survey.
-func describeMachines(ctx context.Context, peers peer.Client, self roster.Machine, s roster.Survey, quorum bool) *health.Installation {
+func describeMachines(ctx context.Context, etcd clientv3.KV, peers peer.Client, self roster.Machine, s roster.Survey, quorum bool) *health.Installation {
 	ctx, cancel := context.WithTimeout(ctx, etcdTimeout)
 	defer cancel()
 	in := &health.Installation{
@@ -82,6 +82,10 @@ func describeMachines(ctx context.Context, peers peer.Client, self roster.Machin
 		Machines: make([]health.Machine, len(s.Machines)),
 	}
 	var all sync.WaitGroup
+	var restarting []string
+	if quorum {
+		all.Go(func() { restarting = restartingMachines(ctx, etcd) })
+	}
 	for i, m := range s.Machines {
 		status := s.Statuses[m.ID]
 		if status.Settings != nil && in.Pending == "" {
@@ -93,12 +97,30 @@ func describeMachines(ctx context.Context, peers peer.Client, self roster.Machin
 			},
 			Up: s.Up(m), Voter: s.Role(m) == roster.Voter, Serving: s.Healthy(m), Problem: status.Problem,
 		}
-		if s.Up(m) {
-			all.Go(func() { in.Machines[i].Vitals, _ = peer.Vitals.Call(ctx, peers, m, peer.None{}) }) // nil is reported
-		}
+		all.Go(func() { in.Machines[i].Vitals, in.Machines[i].Clock = measureMachine(ctx, peers, m, s.Up(m)) })
 	}
 	all.Wait()
+	for i, m := range s.Machines {
+		in.Machines[i].Restarting = slices.Contains(restarting, m.ID)
+	}
 	return in
+}
+
+// measureMachine returns nil for what it cannot learn. It also reads the clock of a machine that seems to be down,
+// because that clock may be the reason.
+func measureMachine(ctx context.Context, peers peer.Client, m roster.Machine, up bool) (v *health.Vitals, _ *health.Offset) {
+	if asked := time.Now(); up {
+		if v, _ = peer.Vitals.Call(ctx, peers, m, peer.None{}); v != nil && !v.Time.IsZero() {
+			now := time.Now()
+			return v, new(health.OffsetOf(v.Time, 0, asked, now, now))
+		}
+	}
+	ctx, cancel := context.WithTimeout(ctx, etcdTimeout/2)
+	defer cancel()
+	if offset, err := peers.Clock(ctx, m); err == nil {
+		return v, &offset
+	}
+	return v, nil
 }
 
 // published returns the zero value if etcd has no result, or does not answer.
@@ -114,16 +136,19 @@ func (in *Installation) HealthFacts(ctx context.Context, only string) health.Fac
 	c := checkup{etcd: in.etcd, peers: in.peers}
 	defer c.release()
 	in.reload()
-	return c.facts(ctx, in.State, only)
+	f := c.facts(ctx, in.State, only)
+	in.addBucketClock(ctx, f.Installation)
+	return f
 }
 
 // MachinesHealth returns the health of the machines of a Survey, without that of the clusters.
 func (in *Installation) MachinesHealth(ctx context.Context, s roster.Survey, quorum bool) wire.Health {
-	f := health.Facts{Installation: describeMachines(ctx, in.peers, in.State.Self, s, quorum), Now: time.Now()}
+	f := health.Facts{Installation: describeMachines(ctx, in.etcd, in.peers, in.State.Self, s, quorum), Now: time.Now()}
 	if quorum && !s.Recovering {
 		ctx, cancel := context.WithTimeout(ctx, etcdTimeout)
 		defer cancel()
 		f.Fleet = health.GatherHosts(ctx, in.etcd)
 	}
+	in.addBucketClock(ctx, f.Installation)
 	return health.Derive(f)
 }

@@ -164,12 +164,14 @@ func (c coordinator) defragment(ctx context.Context) error {
 }
 
 // heartbeat returns a task with which etcd's leader keeps the bucket's heartbeat and list of machines current.
-func (c coordinator) heartbeat() func(context.Context) error {
+// report is told the result of each write, and nil while another machine leads.
+func (c coordinator) heartbeat(report func(error)) func(context.Context) error {
 	var saved roster.View
 	var last time.Time
 	return func(ctx context.Context) error {
 		if !leads(ctx, c.local) {
 			saved = roster.View{}
+			report(nil)
 			return nil
 		}
 		v, err := readView(ctx, c.local.Client)
@@ -182,7 +184,7 @@ func (c coordinator) heartbeat() func(context.Context) error {
 		if err = c.hints.beat(ctx, v, c.self); err == nil && !slices.Equal(v.Machines, saved.Machines) {
 			err = c.hints.bucket.SaveMachines(ctx, v.Machines)
 		}
-		if err == nil {
+		if report(err); err == nil {
 			saved, last = v, time.Now()
 			err = roster.RecordHeartbeat(ctx, c.local.Client, began)
 		}

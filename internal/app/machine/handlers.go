@@ -33,6 +33,7 @@ func (s *supervisor) listen() (stop func(), err error) {
 		if err := command(ctx, s.cfg.Program, []string{"server", "ls", "--help"}).Run(); err != nil {
 			return peer.None{}, roster.Refusef("the installed program %s cannot run a server: %v", s.cfg.Program, err)
 		}
+		s.announceRestart(ctx)
 		s.exit(ErrRestart)
 		return peer.None{}, nil
 	})

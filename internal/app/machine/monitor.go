@@ -20,6 +20,8 @@ func (s *supervisor) monitor(ctx context.Context) {
 	var meters sync.WaitGroup
 	defer meters.Wait()
 	meters.Go(func() { s.meter.watchMachine(ctx, s.dir, s.local, serving) })
+	meters.Go(func() { s.meter.watchChildren(ctx, s.dir) })
+	meters.Go(func() { s.meter.bucketClock.follow(ctx, s.bucket) })
 	meters.Go(func() {
 		s.meter.watchBucket(ctx, func(ctx context.Context) error {
 			_, err := s.bucket.Machines(ctx)
@@ -34,7 +36,7 @@ func (s *supervisor) monitor(ctx context.Context) {
 		if s.status.Load().Quorum && (!serving() || !leads(ctx, s.local)) {
 			h = published(ctx, s.etcd)
 		}
-		if time.Since(h.Checked).Abs() < health.MaxAge/2 {
+		if health.Age(h, time.Now()) < health.MaxAge/2 {
 			c.release()
 		} else {
 			h = s.checkHealth(ctx, &c, last)
@@ -47,6 +49,7 @@ func (s *supervisor) monitor(ctx context.Context) {
 
 func (s *supervisor) checkHealth(ctx context.Context, c *checkup, last wire.Health) wire.Health {
 	facts := c.facts(ctx, s.state(), "")
+	facts.Installation.BucketClock = s.meter.bucketClock.offset()
 	if facts.Previous == nil {
 		facts.Follow(last)
 	}

@@ -9,6 +9,7 @@ import (
 	"os/exec"
 	"runtime"
 	"slices"
+	"strconv"
 	"strings"
 	"syscall"
 	"time"
@@ -77,6 +78,13 @@ func (p *process) run(cmd *exec.Cmd) error {
 		exposeToOOMKiller(cmd.Process.Pid)
 	}
 	return cmd.Wait()
+}
+
+// childPID returns 0 unless the child is running.
+func childPID(dir home.Dir, name string) int {
+	text, _ := os.ReadFile(dir.Path(home.Run, name+".pid"))
+	pid, _ := strconv.Atoi(strings.TrimSpace(string(text)))
+	return pid
 }
 
 // stop returns when the process has exited.

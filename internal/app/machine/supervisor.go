@@ -37,7 +37,8 @@ const (
 	etcdTimeout   = 3 * time.Second
 	changeTimeout = 15 * time.Second
 
-	etcdProcess = "etcd"
+	etcdProcess    = "etcd"
+	controlProcess = "control"
 
 	noBucketAdvice = "cannot read the bucket (the service takes credentials from /etc/redoubt/env, and any proxy too)"
 )
@@ -142,7 +143,7 @@ func Run(ctx context.Context, cfg Config) (err error) {
 	child := func(name string) *process {
 		return &process{name: name, program: s.engines.own(), dir: s.dir, output: cfg.Output, log: s.log}
 	}
-	s.member, s.services = child(etcdProcess), services{cfg: cfg, etcd: s.etcd, agent: child("agent"), control: child("control")}
+	s.member, s.services = child(etcdProcess), services{cfg: cfg, etcd: s.etcd, agent: child("agent"), control: child(controlProcess)}
 	return s.run(ctx)
 }
 
@@ -165,11 +166,14 @@ func (s *supervisor) run(ctx context.Context) error {
 	c := s.coordinator()
 	background.Go(func() { s.repeat(ctx, tick/2, "cannot change etcd's members yet", c.changeMembers) })
 	background.Go(func() { s.repeat(ctx, 2*tick, "cannot reclaim space in etcd", c.spaceReclaimer()) })
-	background.Go(func() { s.repeat(ctx, tick, "cannot write the heartbeat to the bucket", c.heartbeat()) })
+	background.Go(func() {
+		s.repeat(ctx, tick, "cannot write the heartbeat to the bucket", c.heartbeat(s.meter.noteHeartbeat))
+	})
 	background.Go(func() { s.repeat(ctx, 2*tick, "cannot record the age of etcd's data", s.exchangeClocks) })
 	background.Go(func() { s.hints.run(ctx, s.state(), func() bool { return s.status.Load().Quorum }) })
 	background.Go(func() { s.repeat(ctx, 3*tick, "cannot update the clusters' engines", s.tendEngines) })
 	background.Go(func() { s.monitor(ctx) })
+	background.Go(func() { s.finishRestart(ctx) })
 	background.Go(func() { s.followRevisions(ctx) })
 	for pause := fastTick; backoff.Sleep(ctx, pause) == nil; {
 		var status roster.Status

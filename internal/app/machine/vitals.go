@@ -4,7 +4,9 @@ import (
 	"context"
 	"errors"
 	"io/fs"
+	"os"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -24,6 +26,8 @@ const (
 	measureEvery = 3 * time.Second
 	// bucketEvery is the pause after a successful read of the bucket.
 	bucketEvery = 20 * time.Second
+	// scanEvery is the pause between two searches for snapshot processes, while there are none.
+	scanEvery = 10 * time.Second
 )
 
 // meter measures a machine in the background, so that a disk or bucket that hangs delays no answer.
@@ -31,6 +35,9 @@ type meter struct {
 	mu       sync.Mutex
 	last     health.Vitals
 	measured time.Time
+	refused  time.Time // since when heartbeats have failed
+
+	bucketClock bucketClock
 }
 
 // handle adds the routes of health checks.
@@ -42,6 +49,7 @@ func (m *meter) handle(server *peer.Server, dir home.Dir) {
 			return nil, nil
 		}
 		m.last.Age = time.Since(m.measured)
+		m.last.Time, m.last.BucketClock = time.Now(), m.bucketClock.offset()
 		return new(m.last), nil
 	})
 	peer.EtcdMetrics.Handle(server, func(ctx context.Context, _ peer.None) (peer.Metrics, error) {
@@ -63,6 +71,38 @@ func (m *meter) watchMachine(ctx context.Context, dir home.Dir, local member.Loc
 		m.last.Disks, m.last.NoTempSpace, m.last.CAExpiry, m.measured = disks, spare <= 0, expiry, time.Now()
 		m.mu.Unlock()
 	}
+}
+
+// watchChildren follows the etcd member's disk and the snapshot processes until ctx ends. It makes no request to etcd,
+// which a slow disk would delay.
+func (m *meter) watchChildren(ctx context.Context, dir home.Dir) {
+	var disk syncMeter
+	var running []health.SnapshotProcess
+	snapshots := snapshotWatch{proc: os.DirFS("/proc")}
+	for scanned := (time.Time{}); ctx.Err() == nil; _ = backoff.Sleep(ctx, measureEvery) {
+		page, _ := member.MetricsPage(ctx, dir) // the machine's status reports a member that should run
+		if len(running) > 0 || time.Since(scanned) >= scanEvery {
+			scanned = time.Now()
+			running = snapshots.observe(childPID(dir, controlProcess), scanned)
+		}
+		m.mu.Lock()
+		m.last.Syncs, m.last.EtcdHasLeader, m.last.Snapshots = disk.observe(page), metricValue(page, "etcd_server_has_leader") == 1, running
+		m.mu.Unlock()
+	}
+}
+
+// noteHeartbeat takes the result of writing a heartbeat.
+func (m *meter) noteHeartbeat(err error) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if err == nil {
+		m.last.HeartbeatError, m.last.HeartbeatFailingFor = "", 0
+		return
+	}
+	if m.last.HeartbeatError == "" {
+		m.refused = time.Now()
+	}
+	m.last.HeartbeatError, m.last.HeartbeatFailingFor = strings.ReplaceAll(err.Error(), "\n", ": "), time.Since(m.refused)
 }
 
 // watchBucket calls read until ctx ends.

@@ -27,16 +27,21 @@ const (
 )
 
 // Client calls other servers.
-type Client struct{ transport *http.Transport }
+type Client struct {
+	transport *http.Transport
+	caFile    string
+}
 
 // NewClient returns a client that authenticates as the machine in dir.
 func NewClient(dir home.Dir) Client {
 	files := tlsfiles.Client{CAFile: dir.Path(home.PeerCA), CertFile: dir.Path(home.PeerCert), KeyFile: dir.Path(home.PeerCert)}
-	return newClient(files.Dial)
+	c := newClient(files.Dial)
+	c.caFile = files.CAFile
+	return c
 }
 
 func newClient(dial func(ctx context.Context, network, addr string) (net.Conn, error)) Client {
-	return Client{&http.Transport{IdleConnTimeout: 30 * time.Second, DialTLSContext: func(ctx context.Context, network, addr string) (net.Conn, error) {
+	return Client{transport: &http.Transport{IdleConnTimeout: 30 * time.Second, DialTLSContext: func(ctx context.Context, network, addr string) (net.Conn, error) {
 		ctx, cancel := context.WithTimeout(ctx, dialTimeout)
 		defer cancel()
 		return dial(ctx, network, addr)

@@ -19,6 +19,8 @@ import (
 	"github.com/redoubtdb/redoubt/internal/crypto/pki"
 )
 
+var errOtherServer = errors.New("another server has this address now")
+
 // Server answers other machines.
 type Server struct {
 	id        string
@@ -74,7 +76,7 @@ func (s *Server) check(r *http.Request) error {
 		return err
 	}
 	if r.Header.Get(targetHeader) != s.id {
-		return errors.New("another server has this address now")
+		return errOtherServer
 	}
 	return nil
 }
