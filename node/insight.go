@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/internal/telemetry/insight"
+	"github.com/redoubtdb/redoubt/node/internal/engine"
 	"github.com/redoubtdb/redoubt/node/internal/ops/insights"
 )
 
@@ -23,6 +24,9 @@ func (n *Node) newInsights() *insights.Collector {
 		},
 		Traffic: func() (in, out uint64) { return n.server.Stats.NetInput.Load(), n.server.Stats.NetOutput.Load() },
 		Clients: func() int { return n.server.Clients() },
+		Admission: func(patience time.Duration) (admits, writes insight.Verdict, failures uint64) {
+			return n.server.ClientVerdict(), engine.WriteVerdict(n.engine, patience), n.server.Failures()
+		},
 	})
 }
 
@@ -31,7 +35,7 @@ func (n *Node) reportStatus(q insight.Question) insight.Report {
 	r := insight.Report{Applied: n.committedSeq(), MaxMemory: n.settings.Engine.Memory.Load(), HeadLimit: n.cfg.HeadLimit}
 	var v insight.Vitals
 	if o, away := n.store.Outage(); away {
-		v.StoreError = o.Reason()
+		v.StoreError, v.StoreErrorFor = o.Reason(), time.Since(o.Since)
 		r.Troubles = append(r.Troubles, "object storage does not answer: "+o.Reason())
 	}
 	if missing := n.leading.Load().measure().Missing; missing > 0 {

@@ -24,15 +24,16 @@ func (n *Node) takesClients(files *tlsfiles.Keeper) server.Nodes {
 		return slices.ContainsFunc(all, func(i etcdfence.NodeInfo) bool { return i.Key == key })
 	}
 	isNode := func(key string) bool { return has(n.replicas(), key) || has(n.directory.Peers(), key) }
-	accepting := n.identity.Accepting(func(key string) bool {
+	knows := func(key string) bool {
 		relays := n.bringers.Load()
 		return key == n.identity.Key() || isNode(key) || relays != nil && has(*relays, key) || n.insights.IsObserver(key)
-	})
+	}
+	accepting := n.identity.Accepting(knows)
 	if files != nil {
 		files.Divert(func(h *tls.ClientHelloInfo) *tls.Config { return channel.OnTLSPort(h, accepting, files.Config()) })
 	}
 	return server.Nodes{
-		Accepting: accepting, Key: n.identity.Key(), IsNode: isNode, Leads: n.leads, Elected: n.elected.Load, Begin: n.awaitTerm,
+		Accepting: accepting, Key: n.identity.Key(), Knows: knows, IsNode: isNode, Leads: n.leads, Elected: n.elected.Load, Begin: n.awaitTerm,
 		Report: n.insights.Report, Observes: n.insights.IsObserver, RefusesCluster: n.refusesClusterClient, Fanout: n.mesh.SearchHandler,
 		Watch: func(ctx context.Context, nc net.Conn, overTLS, ownPort bool) error {
 			return discovery.Serve(ctx, nc, &n.leader, n.settings.SidecarRelays.Load, func() discovery.View { return sidecarView(n, overTLS, ownPort) })

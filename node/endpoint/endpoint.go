@@ -372,7 +372,7 @@ func (c *held) serve(ctx context.Context) (err error) {
 		}
 		cfg := relay.Config{
 			Listener: ln, Reader: p.reader, Cluster: p.cluster, Identity: c.h.identity, Find: p.find, Plain: c.tls.Load() == nil, Logger: c.log,
-			Most: func() int { return c.h.cfg.MaxClients },
+			Most: func() int { return c.h.cfg.MaxClients }, Probe: c.h.identity.Probe,
 		}
 		if !p.reader && !p.cluster {
 			cfg.FindToResume, cfg.Resumptions = p.find, c.h.resumptions

@@ -17,4 +17,12 @@ type Vitals struct {
 	MissingEntries int64  `json:"missing_entries,omitempty"`
 	StoreError     string `json:"store_error,omitempty"`
 	StandbyError   string `json:"standby_error,omitempty"` // why a standby cannot follow its bucket
+	// StoreErrorFor is how long StoreError has lasted.
+	StoreErrorFor time.Duration `json:"store_error_for_ns,omitempty"`
+
+	// Admits and Writes say whether a new client would be admitted, and a write be accepted. An older node omits them.
+	Admits Verdict `json:"admits,omitzero"`
+	Writes Verdict `json:"writes,omitzero"`
+	// FailuresPerMinute is the SustainedRate of connections that were refused or closed abnormally.
+	FailuresPerMinute float64 `json:"failures_per_minute,omitempty"`
 }

@@ -212,7 +212,7 @@ func (s *Session) queues(cmd *command.Command) bool {
 }
 
 // admit decides whether a command may run (or be queued) in the session's
-// and the node's present state, in Redis's order of checks.
+// and the node's present state, in Redis's order of checks. A new reason to refuse all writes also belongs in dryRunWrite.
 func (e *Engine) admit(s *Session, cmd *command.Command, args [][]byte) error {
 	flags := s.flagsOf(cmd, args)
 	size := int64(0)

@@ -126,9 +126,8 @@ func (e *Engine) checkUndeclaredWrite(size int64) error {
 	return e.checkWrite(size)
 }
 
-// checkWrite decides whether a write of size bytes of arguments may run on this primary.
-func (e *Engine) checkWrite(size int64) error {
-	t := e.term
+// admitWrite decides whether the term takes a write of size bytes of arguments. It changes nothing.
+func (t *term) admitWrite(size int64) error {
 	switch {
 	case t.leaving:
 		return ErrReadOnly
@@ -137,7 +136,12 @@ func (e *Engine) checkWrite(size int64) error {
 	case size > MaxCommandSize:
 		return ErrCommandTooLong
 	}
-	if err := t.Admit(size); err != nil || e.Importing() {
+	return t.Admit(size)
+}
+
+// checkWrite decides whether a write of size bytes of arguments may run on this primary.
+func (e *Engine) checkWrite(size int64) error {
+	if err := e.term.admitWrite(size); err != nil || e.Importing() {
 		return err
 	}
 	// There may have been no room when the batch began: then its commands log nothing.

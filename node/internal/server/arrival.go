@@ -28,6 +28,7 @@ import (
 type Nodes struct {
 	Accepting *tls.Config            // of the channel
 	Key       string                 // this node's key of the channel
+	Knows     func(key string) bool  // whether Accepting accepts a key
 	IsNode    func(key string) bool  // whether a key is that of a node, rather than a relay or an observer
 	Leads     func(epoch int64) bool // whether this node leads the term; 0: any
 	Elected   func() bool            // whether it has won a term that is not over, begun or not
@@ -129,7 +130,11 @@ func (c *conn) meet() error {
 		return nil
 	}
 	c.alone()
-	t := newTLSConn(channel.Unread(c.nc, c.rd.Take()), channel.OnPlainPort(c.srv.nodes.Accepting), c.srv.handshakes)
+	hello := c.rd.Take()
+	if channel.BeginsProbe(hello) {
+		return c.becomeProbe(hello)
+	}
+	t := newTLSConn(channel.Unread(c.nc, hello), channel.OnPlainPort(c.srv.nodes.Accepting), c.srv.handshakes)
 	if err := c.handshake(t, c.srv.handshake); err != nil {
 		return err
 	}
@@ -195,7 +200,7 @@ func (c *conn) servePassed(t *tlsConn, p channel.Passed) error {
 
 // serveForwarded answers the request for a client, which has come on a link of its own or on a stream.
 func (c *conn) serveForwarded(t net.Conn, p channel.Passed) error {
-	refused := c.judgePassed(p)
+	refused := c.srv.judgePassed(p)
 	resumable := refused == "" && p.Resumable && !p.Reader && !p.Cluster && c.srv.cfg.ResumeConnections.Load()
 	var err error
 	if resumable {
@@ -231,20 +236,20 @@ func (c *conn) serveForwarded(t net.Conn, p channel.Passed) error {
 }
 
 // judgePassed returns why a client is not served here; "": it is.
-func (c *conn) judgePassed(p channel.Passed) (refused string) {
+func (s *Server) judgePassed(p channel.Passed) (refused string) {
 	addr, err := net.ResolveTCPAddr("tcp", p.Client)
 	switch {
 	case err != nil:
 		return "the client's address: " + err.Error()
-	case c.srv.protects(addr):
+	case s.protects(addr):
 		return errProtected
 	case p.Cluster:
-		return c.srv.nodes.RefusesCluster(p.TLS)
+		return s.nodes.RefusesCluster(p.TLS)
 	}
 	if p.Reader {
 		return ""
 	}
-	if c.srv.nodes.Begin(p.Epoch); !c.srv.nodes.Leads(p.Epoch) || c.srv.Moving() {
+	if s.nodes.Begin(p.Epoch); !s.nodes.Leads(p.Epoch) || s.Moving() {
 		return channel.ErrNotPrimary.Error()
 	}
 	return ""

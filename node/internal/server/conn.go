@@ -191,8 +191,10 @@ func (c *conn) Read(b []byte) (int, error) {
 	if l := c.link(); l != nil {
 		n, err = l.decode(b[:n], err)
 	}
-	c.srv.Stats.NetInput.Add(uint64(n))
-	c.srv.Stats.Reads.Add(1)
+	if c.known || !channel.BeginsProbe(b[:n]) {
+		c.srv.Stats.NetInput.Add(uint64(n))
+		c.srv.Stats.Reads.Add(1)
+	}
 	return n, err
 }
 

@@ -10,7 +10,7 @@ const (
 )
 
 // ExtraFiles is how many open files a server needs in addition to maxclients.
-const ExtraFiles = minReserve + maxUnidentified + maxLinkHandshakes + maxClientHandshakes
+const ExtraFiles = minReserve + maxUnidentified + maxLinkHandshakes + maxClientHandshakes + maxProbes
 
 const errReserveFull = "the node has reached maxclients, and its reserve for such links is in use"
 
@@ -48,10 +48,13 @@ func (s *Settings) reserveLimit(class linkClass) int {
 	return [linkClasses]int{searchLink: size / 2, messageLink: size / 4, toolLink: size / 4}[class]
 }
 
+// hasRoom reports whether maxclients allows another client. s.mu is held.
+func (s *Server) hasRoom() bool { return s.admitted[notReserved] < int(s.cfg.MaxClients.Load()) }
+
 // admit counts a connection as a client or else in the reserve, and returns which. s.mu is held.
 func (s *Server) admit(class linkClass) (_ linkClass, ok bool) {
 	switch {
-	case s.admitted[notReserved] < int(s.cfg.MaxClients.Load()):
+	case s.hasRoom():
 		class = notReserved
 	case s.admitted[class] >= s.cfg.reserveLimit(class):
 		return class, false

@@ -20,7 +20,7 @@ import (
 // Only a peer that has proved its key of the channel reaches the reserve.
 
 const (
-	maxUnidentified     = 48
+	maxUnidentified     = 40
 	maxLinkHandshakes   = 16
 	maxClientHandshakes = 8
 
@@ -103,8 +103,8 @@ func (c *screened) advance(next *stage) {
 
 // screener admits links that arrive beyond maxclients, and refuses clients.
 type screener struct {
-	srv                          *Server
-	unidentified, links, clients stage
+	srv                                  *Server
+	unidentified, links, clients, probes stage
 }
 
 func newScreener(s *Server) *screener {
@@ -112,6 +112,7 @@ func newScreener(s *Server) *screener {
 		srv:          s,
 		unidentified: stage{places: make(chan struct{}, maxUnidentified), grace: identifyGrace, limit: identifyWithin},
 		links:        stage{places: make(chan struct{}, maxLinkHandshakes), grace: handshakeGrace, limit: s.handshake},
+		probes:       stage{places: make(chan struct{}, maxProbes), grace: handshakeGrace, limit: s.handshake},
 		clients:      stage{places: make(chan struct{}, maxClientHandshakes), grace: handshakeGrace, limit: s.handshake},
 	}
 }
@@ -135,13 +136,18 @@ func (sc *screener) start(nc net.Conn, a Arrival) {
 	})
 }
 
-// screen reports whether the connection was admitted. Otherwise the peer has been told why, if that is possible.
+// screen reports whether the connection was admitted or was a probe. Otherwise the peer has been told why, if that is possible.
 func (sc *screener) screen(c *screened, tlsPort bool, a Arrival) bool {
 	s, hello := sc.srv, readClientHello(c)
 	// The names only choose the stage. The handshake authenticates.
 	offers := func(protocol string) bool { return bytes.Contains(hello, []byte(protocol)) }
 	link := s.nodes.Accepting != nil && offers(channel.Protocol)
 	switch {
+	case link && channel.BeginsProbe(hello):
+		sc.probes.enter()
+		c.advance(&sc.probes)
+		s.serveProbe(c, hello, tlsPort)
+		return true
 	case link, tlsPort && offers(tlsfiles.ProbeProtocol):
 		sc.links.enter()
 		c.advance(&sc.links)

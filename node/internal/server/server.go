@@ -173,7 +173,7 @@ func (s *Server) welcome(nc net.Conn, a Arrival) bool {
 	if !ok {
 		return false
 	}
-	s.Stats.Connections.Add(1)
+	s.Stats.countConnection()
 	c := &conn{srv: s, class: class, rd: resp.NewReader(s.cfg.limits())}
 	nc = s.adopt(c, nc)
 	c.nc = nc
@@ -220,7 +220,7 @@ func (s *Server) run(c *conn, a Arrival) {
 	} else if st := c.stream(); st != nil {
 		err = c.receiveStream(st)
 	} else if err == nil && t != nil && !t.ConnectionState().HandshakeComplete {
-		if err = c.handshake(t, s.handshake); err == nil && channel.IsLink(t.ConnectionState()) {
+		if err = c.handshakeUnlessProbe(t); err == nil && channel.IsLink(t.ConnectionState()) {
 			err = c.receivePassed(t)
 		}
 	}

@@ -12,11 +12,23 @@ type Stats struct {
 	NetInput        atomic.Uint64
 	NetOutput       atomic.Uint64
 	Reads, Writes   atomic.Uint64 // from and to sockets
+
+	// countedAhead are connections that turned out to be probes. A counter must not fall, so the next ones take their places.
+	countedAhead atomic.Uint64
+}
+
+func (s *Stats) countConnection() {
+	for n := s.countedAhead.Load(); n > 0; n = s.countedAhead.Load() {
+		if s.countedAhead.CompareAndSwap(n, n-1) {
+			return
+		}
+	}
+	s.Connections.Add(1)
 }
 
 // Reset zeroes what CONFIG RESETSTAT zeroes.
 func (s *Stats) Reset() {
-	for _, n := range []*atomic.Uint64{&s.Connections, &s.Rejected, &s.OutputLimitCuts, &s.QueryLimitCuts, &s.NetInput, &s.NetOutput, &s.Reads, &s.Writes} {
+	for _, n := range []*atomic.Uint64{&s.Connections, &s.countedAhead, &s.Rejected, &s.OutputLimitCuts, &s.QueryLimitCuts, &s.NetInput, &s.NetOutput, &s.Reads, &s.Writes} {
 		n.Store(0)
 	}
 }
@@ -35,3 +47,8 @@ func (s *Server) LargestBuffers() (input, output int64) {
 
 // Evicted is how many clients were cut because all took too much memory.
 func (s *Server) Evicted() uint64 { return s.memory.evicted.Load() }
+
+// Failures counts the connections that were refused, failed their handshake, or were closed at a limit.
+func (s *Server) Failures() uint64 {
+	return s.Stats.Rejected.Load() + s.Stats.TLSFailures.Load() + s.Stats.OutputLimitCuts.Load() + s.Stats.QueryLimitCuts.Load() + s.Evicted()
+}

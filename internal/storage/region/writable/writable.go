@@ -1,7 +1,8 @@
 // Package writable is the health check by which DNS or a load balancer finds the region that accepts writes.
 //
-// A shard passes if etcd says that its mode allows writes, and that it has a primary with a lease. The check writes
-// nothing, so it does not see a full memory or log head. A deposed region passes until it has learnt of the promotion.
+// A shard passes if etcd says that its mode allows writes, that it has a primary with a lease, and that no export has
+// switched it to another server. It ignores a full memory, log head or maxclients, which another region would not cure.
+// A deposed region passes until it has learnt of the promotion.
 package writable
 
 import (
@@ -24,7 +25,9 @@ const (
 
 // Shard returns nil if a shard accepts writes.
 func Shard(ctx context.Context, etcd *clientv3.Client, cluster string, n int) error {
-	switch st, err := etcdfence.Open(etcd, cluster, n, etcdfence.Options{}).State(ctx); {
+	shard := etcdfence.Open(etcd, cluster, n, etcdfence.Options{})
+	st, err := shard.State(ctx)
+	switch {
 	case err != nil:
 		return err
 	case !st.Sealed.Mode.Writes():
@@ -32,7 +35,14 @@ func Shard(ctx context.Context, etcd *clientv3.Client, cluster string, n int) er
 	case st.Leader == nil || st.Leader.Standby:
 		return fmt.Errorf("shard %d has no primary", n)
 	}
-	return nil
+	nodes, err := shard.Peers(ctx)
+	for _, node := range nodes {
+		// A stop that is not committed ends by itself, and must not move DNS.
+		if node.ID == st.Leader.NodeID && node.WriteStop.Target != "" {
+			return fmt.Errorf("an export has switched shard %d to another server", n)
+		}
+	}
+	return err
 }
 
 // Cluster returns nil if all shards accept writes.

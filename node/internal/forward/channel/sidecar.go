@@ -84,14 +84,22 @@ func OnTLSPort(h *tls.ClientHelloInfo, accepting, clients *tls.Config) *tls.Conf
 	return nil
 }
 
-// OnEndpoint returns the configuration of an endpoint's port, which accepts clients and sidecars, but no node. clients
-// is nil for a plain port.
+// OnEndpoint returns the configuration of an endpoint's port, which accepts clients, sidecars and probes, but no node.
+// clients is nil for a plain port.
 func (i *Identity) OnEndpoint(clients *tls.Config) *tls.Config {
-	if clients == nil {
-		return OnPlainPort(i.Accepting(func(string) bool { return false }))
+	own := i.Accepting(func(string) bool { return false })
+	config := OnPlainPort(own)
+	probes, sidecars := ForProbes(own, clients).GetConfigForClient, config.GetConfigForClient
+	if clients != nil {
+		config = clients.Clone()
+		sidecars = func(h *tls.ClientHelloInfo) (*tls.Config, error) { return OnTLSPort(h, nil, clients), nil }
 	}
-	config := clients.Clone()
-	config.GetConfigForClient = func(h *tls.ClientHelloInfo) (*tls.Config, error) { return OnTLSPort(h, nil, clients), nil }
+	config.GetConfigForClient = func(h *tls.ClientHelloInfo) (*tls.Config, error) {
+		if probe, err := probes(h); probe != nil {
+			return probe, err
+		}
+		return sidecars(h)
+	}
 	return config
 }
 

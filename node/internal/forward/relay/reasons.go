@@ -57,5 +57,8 @@ func (l *lastRefusal) explain(err error) error {
 func (r *Relay) countClose(why resume.Reason) {
 	if r.cfg.Resumptions != nil && why != resume.Ended && r.ctx.Err() == nil {
 		r.cfg.Resumptions.closed.WithLabelValues(string(why)).Inc()
+		if why != resume.ClientGone { // a load balancer's check looks the same
+			r.failures.Add(1)
+		}
 	}
 }

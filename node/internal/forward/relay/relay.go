@@ -25,9 +25,11 @@ import (
 	"os"
 	"runtime"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/redoubtdb/redoubt/internal/base/backoff"
+	"github.com/redoubtdb/redoubt/internal/telemetry/insight"
 	"github.com/redoubtdb/redoubt/node/internal/forward/channel"
 	"github.com/redoubtdb/redoubt/node/internal/netio/tlsconn"
 )
@@ -93,6 +95,8 @@ type Config struct {
 	Serve func(r *Relay, c *Client)
 	// Handshake agrees on TLS with a client that speaks it; nil: it is not served.
 	Handshake func(nc net.Conn) (net.Conn, error)
+	// Probe asks a node on behalf of a probe. It is required if Handshake accepts probes.
+	Probe func(context.Context, channel.ProbeTarget, channel.ProbeQuestion) insight.ProbeAnswer
 	// Plain tells whether clients may do without TLS.
 	Plain bool
 	// Most is how many clients may be passed on at the same time.
@@ -116,6 +120,8 @@ type Relay struct {
 	turns    chan struct{} // see reachInTurn
 	advanced progress      // of those turns
 	refusal  lastRefusal
+	probes   atomic.Int32  // how many of conns are probes
+	failures atomic.Uint64 // connections that were refused or closed abnormally
 
 	mu        sync.Mutex
 	conns     map[net.Conn]struct{} // nil: closed
@@ -161,7 +167,10 @@ func (r *Relay) accept() {
 func (r *Relay) run(nc net.Conn, moved bool, arrive func() (*Client, error)) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	full := len(r.conns) >= r.cfg.Most()
+	full := len(r.conns)-min(int(r.probes.Load()), maxProbes) >= r.cfg.Most()
+	if full {
+		r.failures.Add(1)
+	}
 	if r.conns == nil || full && moved {
 		nc.Close()
 		return
@@ -237,6 +246,11 @@ func (r *Relay) receive(nc net.Conn) (*Client, error) {
 		return &Client{Conn: nc, Early: first}, nil
 	}
 	served, err := r.cfg.Handshake(channel.Unread(nc, first))
+	if errors.Is(err, tlsconn.ErrHandshake) {
+		r.failures.Add(1)
+	} else if t, ok := served.(*tlsconn.Conn); ok && err == nil && channel.IsProbe(t.ConnectionState()) {
+		return nil, r.serveProbe(t)
+	}
 	return &Client{Conn: served, TLS: true}, err
 }
 
@@ -257,6 +271,9 @@ func (r *Relay) converse(c *Client) (err error) {
 	for {
 		link, err := r.reachUnlessGone(c)
 		if err != nil {
+			if c.State == nil && !errors.Is(err, errClientGone) {
+				r.failures.Add(1)
+			}
 			switch {
 			case c.State != nil: // it would take an error for a reply
 				if !errors.Is(err, errClientGone) {

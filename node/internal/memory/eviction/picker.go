@@ -91,3 +91,13 @@ func (p *Picker) random(ks *keyspace.Keyspace, by Policy, rng *rand.Rand) (db in
 	}
 	return 0, nil, false
 }
+
+// HasCandidate reports whether Pick would find a key. It changes nothing that eviction goes by.
+func (p Policy) HasCandidate(ks *keyspace.Keyspace, rng *rand.Rand) bool {
+	for i := 0; p.Evicts() && i < ks.NumDBs(); i++ {
+		if ks.DB(i).Sample(rng, p.volatile, 1, func(keyspace.Ref) {}) > 0 {
+			return true
+		}
+	}
+	return false
+}

@@ -31,8 +31,8 @@ const (
 	searchShare = 50
 	// searchEvery is the time between the end of a search and the next.
 	searchEvery = 10 * time.Second
-	// slowLogWithin is how long a report waits for the engine.
-	slowLogWithin = 300 * time.Millisecond
+	// engineWithin is how long a report waits for the engine.
+	engineWithin = 300 * time.Millisecond
 )
 
 var errNoObserver = errors.New("node: unknown observer key")
@@ -56,6 +56,8 @@ type Env struct {
 	Replication func() (primary bool, headBytes int64, lag uint64)
 	Traffic     func() (in, out uint64) // bytes from and to clients
 	Clients     func() int
+	// Admission returns the verdicts on a new client and on a write, and counts the connections that have failed.
+	Admission func(patience time.Duration) (admits, writes insight.Verdict, failures uint64)
 }
 
 // Collector keeps a node's recent history for observers. It is safe for concurrent use.
@@ -72,6 +74,7 @@ type Collector struct {
 	hot                     []insight.HotKey
 	large                   insight.Search // the last that has ended, or else the first
 	countUntil, searchUntil time.Time
+	admission               admission
 }
 
 // New returns a Collector.
@@ -109,8 +112,11 @@ func (c *Collector) Report(key string, q insight.Question) (insight.Report, erro
 		return insight.Report{}, errNoObserver
 	}
 	r := c.env.Status(q)
+	if r.Vitals != nil {
+		c.checkAdmission(r.Vitals)
+	}
 	if q.Keys {
-		r.Keys = c.env.Engine.SlowCommands(slowLogWithin)
+		r.Keys = c.env.Engine.SlowCommands(engineWithin)
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -180,6 +186,7 @@ func (c *Collector) takeSamples(ctx context.Context) error {
 			c.samples, c.sampled, c.hot, c.indexes = insight.Append(c.samples, s), now.at, hot, now.Indexes
 		})
 		last = now
+		c.checkAdmission(new(insight.Vitals)) // for the durations in the next report
 	}
 }
 
