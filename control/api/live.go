@@ -24,6 +24,7 @@ func (a *API) liveRoutes() []route {
 		{http.MethodGet, "/v1/live/{name}", wire.Read, a.getLive},
 		{http.MethodGet, "/v1/live/{name}/storage", wire.Read, a.getStorage},
 		{http.MethodGet, "/v1/live/{name}/keys", wire.Read, a.getKeys},
+		{http.MethodGet, "/v1/live/{name}/probes", wire.Read, a.getProbes},
 	}
 }
 
@@ -126,6 +127,15 @@ func (a *API) getStorage(r *request) (reply, error) {
 	}
 	storage, err := a.live.Storage(r.Context(), name)
 	return ok(storage), err
+}
+
+func (a *API) getProbes(r *request) (reply, error) {
+	name, _, err := a.lookedAt(r)
+	if err != nil {
+		return reply{}, err
+	}
+	probes, err := a.live.Probes(r.Context(), name)
+	return ok(probes), err
 }
 
 // getKeys names keys and arguments only to who could make a user that reads them.

@@ -127,7 +127,7 @@ paths:
       summary: Check whether a cluster accepts writes in this region
       security: []
       responses:
-        "200": {description: Every shard has a primary that may write, content: {application/json: {schema: {$ref: "#/components/schemas/Health"}}}}
+        "200": {description: "Every shard has a primary that may write, and no export has switched to another server", content: {application/json: {schema: {$ref: "#/components/schemas/Health"}}}}
         "503": {$ref: "#/components/responses/Problem"}
   /v1/openapi.json:
     get:
@@ -766,6 +766,15 @@ paths:
         arguments and clients are included only for the `operate` and `admin` roles.
       responses:
         "200": {description: The results so far, content: {application/json: {schema: {$ref: "#/components/schemas/LiveKeys"}}}}
+        default: {$ref: "#/components/responses/Problem"}
+  /v1/live/{name}/probes:
+    parameters: [{$ref: "#/components/parameters/name"}]
+    get:
+      summary: Check whether a new client could write through each machine
+      description: |
+        Probes the cluster's endpoint on every machine of `redoubt server` that is up. The probe writes no data.
+      responses:
+        "200": {description: "The results, also if probes have failed", content: {application/json: {schema: {$ref: "#/components/schemas/Probes"}}}}
         default: {$ref: "#/components/responses/Problem"}
   /v1/operations:
     get:
@@ -1517,6 +1526,18 @@ components:
         name: {type: string}
         state: {type: string, enum: [ok, unknown, warning, critical], description: "Never `ok` while the cluster is being created or deleted"}
         status: {type: string, description: "As in the cluster's status"}
+    Probes:
+      type: object
+      properties:
+        endpoints: {type: array, items: {$ref: "#/components/schemas/EndpointProbe"}, description: "Empty without `redoubt server`, and while the cluster is being created or deleted"}
+    EndpointProbe:
+      type: object
+      properties:
+        machine: {type: string}
+        address: {type: string}
+        result: {type: string, description: "As in the metric `redoubt_probe_results_total`. All but `ok`, `standby`, `importing` and `unknown` are failures"}
+        detail: {type: string}
+        seconds: {type: number, description: "How long the probe took"}
     LiveCluster:
       type: object
       properties:

@@ -67,7 +67,17 @@ func signedBy(t *fleet.TLS, signer *x509.Certificate) bool {
 // stale reports whether a certificate for these hosts is to be replaced. A key that was plain is not
 // wrapped but replaced as well: it has been in etcd's files and backups.
 func (d *decider) stale(t *fleet.TLS, signer *x509.Certificate, hosts ...Host) bool {
-	return t != nil && (expiring(t, d.in.Now) || !signedBy(t, signer) || t.Wrapped.By != d.in.Trust.wrapKey(hosts...))
+	return t != nil && (expiring(t, d.in.Now) || d.premature(t) || !signedBy(t, signer) || t.Wrapped.By != d.in.Trust.wrapKey(hosts...))
+}
+
+// premature reports whether a certificate is not valid yet, while an operator's change is applied. It waits for such a
+// change because the wrong clock may be this one, which would replace good certificates with ones that expire early.
+func (d *decider) premature(t *fleet.TLS) bool {
+	if c := d.in.Cluster; c.Status.ObservedVersion == 0 || c.Status.ObservedVersion == c.Version {
+		return false
+	}
+	certs, err := pki.ParseCertificates([]byte(t.Certificate))
+	return err == nil && d.in.Now.Before(certs[0].NotBefore)
 }
 
 // staleTLS and staleEtcd are stale for the two certificates of a node.

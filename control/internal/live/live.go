@@ -60,6 +60,7 @@ type viewed struct {
 	figures shared[[]Shard]
 	keys    shared[Keys]
 	storage shared[Storage]
+	probes  shared[[]wire.EndpointProbe]
 }
 
 func (c *viewed) shard(number int) *etcdfence.Shard {
@@ -77,6 +78,7 @@ func (v *Viewer) cluster(name string) *viewed {
 		c.figures = shared[[]Shard]{read: c.readFigures, fresh: time.Second, within: 10 * time.Second}
 		c.keys = shared[Keys]{read: c.readKeys, fresh: time.Second, within: 10 * time.Second}
 		c.storage = shared[Storage]{read: c.readStorage, fresh: 10 * time.Second, within: 12 * time.Second}
+		c.probes = shared[[]wire.EndpointProbe]{read: c.readProbes, fresh: time.Second / 4, within: 12 * time.Second}
 		if v.clusters == nil {
 			c.close()
 			return c
@@ -119,6 +121,7 @@ func (c *viewed) close() {
 	c.figures.close()
 	c.keys.close()
 	c.storage.close()
+	c.probes.close()
 	if c.store != nil {
 		c.store.Close()
 	}

@@ -24,6 +24,7 @@ func Derive(f Facts) wire.Health {
 	h := wire.Health{Checked: f.Now.Add(f.Installation.correction()).UTC(), Conditions: []wire.Condition{}, Pending: []wire.Condition{}, Machines: []wire.MachineHealth{}, Clusters: []wire.ClusterHealth{}}
 	all := subject{health: &h, past: history{f.Previous, f.Pending}}
 	if f.Installation != nil {
+		all.machines = f.Installation.Machines
 		all.checkInstallation(*f.Installation, f.Fleet)
 	}
 	switch {
@@ -46,6 +47,8 @@ type subject struct {
 	health                 *wire.Health
 	past                   history
 	cluster, machine, part string
+
+	machines []Machine // whose probes checkPath reads
 }
 
 func (s subject) ofCluster(name string) subject {

@@ -34,6 +34,7 @@ func (s subject) checkCluster(c Cluster) {
 		s.checkRollback(c)
 		s.checkMirrors(c)
 		s.checkCertificates(c)
+		s.checkPath(c)
 	}
 	if c.Status.Reason != "" && !c.unmirrored() {
 		s.add(condition.ChangeBlocked, warning, "%s", c.Status.Reason)
@@ -94,6 +95,8 @@ func (s subject) checkPrimary(r insight.Report, shard admin.ShardStatus) {
 		s.add(condition.HeadFilling, critical, "the log head of %s uses %s of its limit of %s", s.part, size(v.HeadBytes), size(r.HeadLimit))
 	}
 	switch {
+	case v.Writes.Outcome == insight.OutOfMemory:
+		s.add(condition.MemorySpace, critical, "%s has reached its maxmemory of %s, and rejects writes: its policy %s can evict no key", s.part, size(r.MaxMemory), v.Policy)
 	case v.Policy != "noeviction" || r.MaxMemory == 0:
 	case v.DataBytes >= r.MaxMemory:
 		s.add(condition.MemorySpace, critical, "%s has reached its maxmemory of %s, and rejects writes", s.part, size(r.MaxMemory))

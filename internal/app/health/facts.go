@@ -15,6 +15,7 @@ import (
 	"github.com/redoubtdb/redoubt/control/wire"
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/app/admin"
+	"github.com/redoubtdb/redoubt/internal/app/health/probe"
 	"github.com/redoubtdb/redoubt/internal/storage/level"
 	"github.com/redoubtdb/redoubt/internal/storage/region/mirror"
 	"github.com/redoubtdb/redoubt/internal/storage/region/pairing/fitness"
@@ -62,6 +63,8 @@ type Machine struct {
 
 // Vitals are a server's measurements of its own machine. Servers exchange the JSON form.
 type Vitals struct {
+	Probes *probe.Report `json:"probes,omitempty"` // nil for an earlier version
+
 	Disks []wire.Disk `json:"disks"`
 	// NoTempSpace is set while temporary files are refused, because only the disk's reserve is free.
 	NoTempSpace bool `json:"no_temp_space,omitempty"`

@@ -7,6 +7,7 @@ import (
 
 	"github.com/redoubtdb/redoubt/control/wire"
 	"github.com/redoubtdb/redoubt/internal/app/health"
+	"github.com/redoubtdb/redoubt/internal/app/health/probe"
 	"github.com/redoubtdb/redoubt/internal/base/backoff"
 )
 
@@ -19,6 +20,10 @@ func (s *supervisor) monitor(ctx context.Context) {
 	serving := func() bool { return s.status.Load().Serving != 0 }
 	var meters sync.WaitGroup
 	defer meters.Wait()
+	meters.Go(func() {
+		recovering := func() bool { return s.state().View.Recovering }
+		s.meter.prober.Run(ctx, probe.Config{Etcd: s.etcd, Address: s.self.Address, Paused: recovering, Metrics: s.cfg.ProbeMetrics})
+	})
 	meters.Go(func() { s.meter.watchMachine(ctx, s.dir, s.local, serving) })
 	meters.Go(func() { s.meter.watchChildren(ctx, s.dir) })
 	meters.Go(func() { s.meter.bucketClock.follow(ctx, s.bucket) })

@@ -18,6 +18,7 @@ import (
 	"github.com/redoubtdb/redoubt/control/agent"
 	"github.com/redoubtdb/redoubt/control/store"
 	"github.com/redoubtdb/redoubt/control/wire"
+	"github.com/redoubtdb/redoubt/internal/app/health/probe"
 	"github.com/redoubtdb/redoubt/internal/app/machine/founding"
 	"github.com/redoubtdb/redoubt/internal/app/machine/home"
 	"github.com/redoubtdb/redoubt/internal/app/machine/member"
@@ -62,6 +63,7 @@ type Config struct {
 	Logger              *slog.Logger
 	Report              func(problem error) // is told whether the machine is ready, after each check
 	ReportHealth        func(wire.Health)   // is told the health of the installation, every few seconds
+	ProbeMetrics        *probe.Metrics
 	Audit               *audit.Log
 	MirrorStore         func(name string) (s3segments.Config, error) // as the control plane knows it
 	PeerStores          []string                                     // all of those, for the agent

@@ -14,6 +14,7 @@ import (
 
 	"github.com/redoubtdb/redoubt/control/wire"
 	"github.com/redoubtdb/redoubt/internal/app/health"
+	"github.com/redoubtdb/redoubt/internal/app/health/probe"
 	"github.com/redoubtdb/redoubt/internal/app/machine/home"
 	"github.com/redoubtdb/redoubt/internal/app/machine/member"
 	"github.com/redoubtdb/redoubt/internal/app/machine/peer"
@@ -32,6 +33,8 @@ const (
 
 // meter measures a machine in the background, so that a disk or bucket that hangs delays no answer.
 type meter struct {
+	prober probe.Prober
+
 	mu       sync.Mutex
 	last     health.Vitals
 	measured time.Time
@@ -50,6 +53,7 @@ func (m *meter) handle(server *peer.Server, dir home.Dir) {
 		}
 		m.last.Age = time.Since(m.measured)
 		m.last.Time, m.last.BucketClock = time.Now(), m.bucketClock.offset()
+		m.last.Probes = m.prober.Report()
 		return new(m.last), nil
 	})
 	peer.EtcdMetrics.Handle(server, func(ctx context.Context, _ peer.None) (peer.Metrics, error) {

@@ -1,4 +1,107 @@
 package condition
 
+import (
+	"fmt"
+	"time"
+)
+
+const (
+	// RefusalGrace is how long every probe must have failed. A failover or the restart of a relay takes less.
+	RefusalGrace = 8 * time.Second
+	// FailuresPerMinute is the rate of refused and abnormally closed connections that is reported.
+	FailuresPerMinute = 30
+)
+
 // pathRows are the failures on an application's path to its data.
-var pathRows = []Row{}
+var pathRows = []Row{
+	{
+		Code:   ClientsRefused,
+		Area:   AreaLimits,
+		Levels: []Level{{Severity: Critical, When: "A primary has been at `maxclients` for " + Span(RefusalGrace) + "."}},
+		Impact: "New connections fail with `-ERR max number of clients reached`, or during the TLS handshake. Open connections keep working.",
+		Advice: "Close idle connections, or raise maxclients in the cluster's parameter group.",
+		Steps: []string{
+			"Look for an application that leaks connections: `CLIENT LIST` on an open connection shows each client's address and idle time. Restart that application.",
+			"If the connections are needed, run `redoubt cluster show {cluster}` for the name of the cluster's parameter group. " +
+				"The default group cannot be changed, so [give the cluster its own](operations.md#change-a-clusters-parameters).",
+			"Run `redoubt parameter-group update GROUP --parameters maxclients=NUMBER`. No node restarts.",
+		},
+		Done:   "`redoubt status` no longer shows `ClientsRefused`, and a new client can connect.",
+		ByHand: "Raise `maxclients` on all nodes of the shard. The limit on open files must be higher still.",
+	},
+	{
+		Code:   WritesRefused,
+		Area:   AreaNodes,
+		Levels: []Level{{Severity: Critical, When: "A primary has accepted no writes for " + Span(RefusalGrace) + ", and no other condition says why. A standby and an import do not count."}},
+		Impact: "Writes wait, or fail with the error in the condition's message.",
+		Advice: "End a pause with CLIENT UNPAUSE. If the node is stuck, run `redoubt failover --cluster {cluster}`.",
+		Steps: []string{
+			"Run `redoubt status --cluster {cluster}`, and read the cause in the condition's message.",
+			"If clients are paused, find out who sent `CLIENT PAUSE`, and send `CLIENT UNPAUSE` to the primary.",
+			"If the error is `LOGFULL`, writes outpace the uploads to the bucket, or etcd is nearly full. Follow [HeadFilling](#headfilling) or [EtcdSpace](#etcdspace).",
+			"If a slow command blocks the node, wait for its end, and then find its client with `SLOWLOG GET`.",
+			"For any other cause, or a pause that also blocks `CLIENT UNPAUSE`, run `redoubt failover --cluster {cluster}`. With several shards, add `--shard`.",
+		},
+		Done: "`redoubt status` no longer shows `WritesRefused`, and a write succeeds.",
+	},
+	{
+		Code: EndpointDown,
+		Area: AreaMachines,
+		Levels: []Level{
+			{Severity: Critical, When: "The cluster's endpoint has failed its [probes](availability.md) for " + Span(RefusalGrace) + ", and works on no machine."},
+			{Severity: Warning, When: "It has failed for that long on one machine, and works on another."},
+		},
+		Impact: "Clients cannot connect through that machine. If the cluster's URL or a floating address points at it, the application is down.",
+		Advice: "On {machine}, check which program has the endpoint's ports (`ss -ltnp`), and that the firewall allows connections to the nodes.",
+		Steps: []string{
+			"Run `redoubt cluster show {cluster}` for the ports of the endpoint, the readers and the sentinels. Until the repair, point clients at another machine.",
+			"On {machine}, run `ss -ltnp`. If another program has one of those ports, stop it or move it. The relay takes the port within seconds.",
+			"If the port belongs to Redoubt's relay and does not answer, end that process with `kill -9`. The agent starts a new one.",
+			"If the relay cannot reach a node, repair the network or the firewall between {machine} and the nodes' ports.",
+			"If the relay has reached its limit of clients, spread the clients over all machines.",
+		},
+		Done: "`redoubt status` no longer shows `EndpointDown`, and a client can connect through {machine}.",
+	},
+	{
+		Code:   PrimaryUnreachable,
+		Area:   AreaNodes,
+		Levels: []Level{{Severity: Critical, When: "No machine has been able to connect to a shard's primary for " + Span(RefusalGrace) + ". In cluster mode, the primary's own machine does not count."}},
+		Impact: "New connections to that shard time out or are closed. The primary still reaches etcd, so no replica takes over by itself.",
+		Advice: "Check the firewall of the primary's machine, or run `redoubt failover --cluster {cluster}`.",
+		Steps: []string{
+			"Run `redoubt cluster show {cluster}` for the primary's machine and port.",
+			"If the replicas can be reached, run `redoubt failover --cluster {cluster}`. With several shards, add `--shard`. The request goes through etcd, and loses no write.",
+			"Repair the network or the firewall, so that all machines can connect to the nodes' ports.",
+		},
+		Done: "`redoubt status` no longer shows `PrimaryUnreachable`, and a new client can write.",
+	},
+	{
+		Code:   CertificateInvalid,
+		Area:   AreaCertificates,
+		Levels: []Level{{Severity: Critical, When: "A certificate is not valid yet. Or, for " + Span(RefusalGrace) + ", a port has shown one that lacks the name that clients use, or that the cluster's CA has not signed."}},
+		Impact: "New connections fail during the TLS handshake. Open connections keep working.",
+		Advice: "Check the machines' clocks, and that a control plane runs. Then run `redoubt cluster restart {cluster}`.",
+		Steps: []string{
+			"Run `redoubt status`. Resolve [ClockSkew](#clockskew) and [NoControlPlane](#nocontrolplane) first. The control plane adds a missing name to the endpoint's certificate by itself.",
+			"If the certificate is not valid yet, it was issued while a clock was ahead. Run `redoubt cluster restart {cluster} --wait`, which replaces such certificates.",
+			"If only one machine shows a wrong certificate, its relay has missed the new one. End that process with `kill`, and the agent starts a new one.",
+		},
+		Done:   "`redoubt status` no longer shows `CertificateInvalid`, and a new client can connect.",
+		ByHand: "Replace the certificate's files. Nodes load them without a restart.",
+	},
+	{
+		Code:   ConnectionsFailing,
+		Area:   AreaNodes,
+		Levels: []Level{{Severity: Warning, When: fmt.Sprintf("For about half a minute, a node or relay has refused or cut off connections at a rate of at least %d a minute.", FailuresPerMinute)}},
+		Impact: "Some clients cannot connect, or lose their connections. A single misconfigured client can cause this.",
+		Advice: "Look for clients with an outdated CA, and check maxclients and the limits on clients' buffers.",
+		Steps: []string{
+			"Send `INFO stats` to the node twice, a few seconds apart.",
+			"If `rejected_connections` grows, the node is at `maxclients` from time to time. Follow [ClientsRefused](#clientsrefused).",
+			"If `client_output_buffer_limit_disconnections`, `client_query_buffer_limit_disconnections` or `evicted_clients` grows, " +
+				"find the clients with large buffers in `CLIENT LIST`. Fix them, or raise the limit.",
+			"Otherwise TLS handshakes probably fail. Run `redoubt cluster connection {cluster}`, and give every client the address and the CA that it prints.",
+		},
+		Done: "`redoubt status` no longer shows `ConnectionsFailing`.",
+	},
+}

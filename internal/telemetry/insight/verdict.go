@@ -42,6 +42,11 @@ func (o Outcome) Fails() bool {
 	return o != "" && o != Accepted && o != Standby && o != Importing && o != Unknown
 }
 
+// OnTheWay reports whether a client fails before a node can decide on it.
+func (o Outcome) OnTheWay() bool {
+	return o == Down || o == Unreachable || o == RelayFull || o == Certificate || o == CertificateDates
+}
+
 // Verdict is an Outcome with its explanation. It never holds keys, values or clients' addresses.
 type Verdict struct {
 	Outcome Outcome `json:"outcome"`

@@ -21,10 +21,12 @@ import (
 	"github.com/redoubtdb/redoubt/control/reconcile"
 	"github.com/redoubtdb/redoubt/control/token"
 	"github.com/redoubtdb/redoubt/internal/app/health"
+	"github.com/redoubtdb/redoubt/internal/app/health/probe"
 	"github.com/redoubtdb/redoubt/internal/app/recovery/controlstate"
 	"github.com/redoubtdb/redoubt/internal/app/storeaccess"
 	"github.com/redoubtdb/redoubt/internal/etcd/etcdhash"
 	"github.com/redoubtdb/redoubt/internal/storage/region/mirror"
+	"github.com/redoubtdb/redoubt/internal/telemetry/insight"
 	"github.com/redoubtdb/redoubt/internal/test/cluster"
 	"github.com/redoubtdb/redoubt/internal/test/stores"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
@@ -110,7 +112,9 @@ func collect(t *testing.T) map[string]metric {
 	registerAgent(t, c, etcd)
 	registerControlPlane(t, c)
 	registerMirror(t, c, etcd)
-	c.MustRegister(new(health.Metrics))
+	probes := probe.NewMetrics()
+	probes.Record("shop", probe.Cluster{Endpoint: probe.Result{Verdict: insight.Verdict{Outcome: insight.Accepted}}})
+	c.MustRegister(new(health.Metrics), probes)
 	families, err := c.Gather()
 	must(t, err)
 	for _, f := range families {

@@ -34,6 +34,7 @@ var sections = []struct{ prefix, title, intro string }{
 	{"redoubt_agent_", "Agent", "Served by `redoubt agent`."},
 	{"redoubt_control_", "Control plane", "Served by the `redoubt control` process that is the leader. The access policy metrics exist only on AWS, when the\n" +
 		"control plane manages the hosts' S3 access point."},
+	{"redoubt_probe_", "Probes", "Served by every `redoubt server`, two ports above `--metrics-listen`. See [Availability](../operating/availability.md)."},
 	{"redoubt_health_", "Server", "Served by every `redoubt server`, two ports above `--metrics-listen`, along with the `etcd_` metrics of its etcd member."},
 	{"redoubt_certificate_", "Certificates", "Served by every process for its certificate files: `certificate` is the setting, and `name` the path. In a CA file, the CA that\n" +
 		"expires last counts. The leading control plane adds `cluster-ca` and `cluster-endpoint`, with the cluster as `name`. The\n" +

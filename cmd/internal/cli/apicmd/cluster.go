@@ -31,7 +31,8 @@ named after the arguments of Terraform's aws_memorydb_cluster.
 On a machine of "redoubt server", a name is enough. --node-memory defaults to 1GiB, or
 a quarter of the smallest host if that is less. Without --acl-name, the command creates a
 user and an ACL with the cluster's name, and prints a URL with the password. A standby
-gets an empty ACL, and inherits the primary region's users.
+gets an empty ACL, and inherits the primary region's users. There, --wait also fails if
+clients cannot connect through a machine that is up. The cluster is then kept.
 
 For point-in-time recovery, --restore-from seeds the cluster with another cluster's data
 as of --at: every write acknowledged before that time, and none sent after it. The
@@ -41,7 +42,7 @@ number of shards, cluster mode, ACL, parameter group, TLS setting and encryption
 
 func clusterResources() *resourceCommands[spec.Cluster, spec.Cluster] {
 	return &resourceCommands[spec.Cluster, spec.Cluster]{
-		group: "cluster", one: "Cluster", a: "a cluster", many: "clusters", about: clusterHelp, async: true,
+		group: "cluster", one: "Cluster", a: "a cluster", many: "clusters", about: clusterHelp, async: true, probed: true,
 		resources: func(c *apiclient.Client) *apiclient.Resources[spec.Cluster, spec.Cluster] {
 			return &c.Clusters.Resources
 		},

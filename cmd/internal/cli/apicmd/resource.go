@@ -49,6 +49,7 @@ type resourceCommands[In, Out any] struct {
 	show  func(io.Writer, *wire.Resource[Out]) error
 
 	health healthOf // nil: the kind has none
+	probed bool     // create --wait also waits for the endpoint
 }
 
 func (r *resourceCommands[In, Out]) commands() []*cobra.Command {
@@ -183,7 +184,10 @@ func (r *resourceCommands[In, Out]) runCreate(cmd *cobra.Command, c *apiclient.C
 	} else if report != nil {
 		defer report(cmd.OutOrStdout())
 	}
-	return r.changed(cmd, c, a, w, name, made, "is being created", "was created")
+	if err := r.changed(cmd, c, a, w, name, made, "is being created", "was created"); err != nil || !r.probed || !w.Wait {
+		return err
+	}
+	return awaitEndpoints(cmd.Context(), cmd.ErrOrStderr(), name, c.Probe)
 }
 
 func (r *resourceCommands[In, Out]) update() *cobra.Command {

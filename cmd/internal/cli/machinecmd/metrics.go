@@ -17,7 +17,7 @@ import (
 
 // serveMetrics serves the conditions, the certificates' expiry and etcd's metrics, and a health check with the
 // problem that was last reported.
-func serveMetrics(ctx context.Context, dir home.Dir, conditions prometheus.Collector) (report func(problem error), stop func(), err error) {
+func serveMetrics(ctx context.Context, dir home.Dir, conditions, probes prometheus.Collector) (report func(problem error), stop func(), err error) {
 	state, err := dir.Load()
 	if err != nil {
 		return nil, nil, err
@@ -26,7 +26,7 @@ func serveMetrics(ctx context.Context, dir home.Dir, conditions prometheus.Colle
 	report = func(err error) { problem.Store(&err) }
 	report(errors.New("starting"))
 	registry := metricsserver.NewRegistry()
-	registry.MustRegister(conditions, certexpiry.Collector(
+	registry.MustRegister(conditions, probes, certexpiry.Collector(
 		certexpiry.File("etcd-server", dir.Path(home.ServerCert)), certexpiry.File("etcd-peer", dir.Path(home.PeerCert)),
 		certexpiry.CAFile("server-ca", dir.Path(home.CA)), certexpiry.CAFile("etcd-peer-ca", dir.Path(home.PeerCA)),
 	))

@@ -22,6 +22,7 @@ import (
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/output"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/usage"
 	"github.com/redoubtdb/redoubt/internal/app/health"
+	"github.com/redoubtdb/redoubt/internal/app/health/probe"
 	"github.com/redoubtdb/redoubt/internal/app/machine"
 	"github.com/redoubtdb/redoubt/internal/app/machine/home"
 	"github.com/redoubtdb/redoubt/internal/app/machine/member"
@@ -161,7 +162,8 @@ func (o *options) supervise(cmd *cobra.Command, dir home.Dir, program string, en
 		return err
 	}
 	var conditions health.Metrics
-	report, stopMetrics, err := serveMetrics(cmd.Context(), dir, &conditions)
+	probes := probe.NewMetrics()
+	report, stopMetrics, err := serveMetrics(cmd.Context(), dir, &conditions, probes)
 	if err != nil {
 		return err
 	}
@@ -183,7 +185,7 @@ func (o *options) supervise(cmd *cobra.Command, dir home.Dir, program string, en
 	})
 	return machine.Run(ctx, machine.Config{
 		Dir: dir, Program: program, OwnEnv: env, StopNodes: o.stopNodes, LogLevel: o.logLevel, LogFormat: o.logFormat,
-		Output: printable.Raw(cmd.ErrOrStderr()), Logger: log, Report: report, ReportHealth: conditions.Set,
+		Output: printable.Raw(cmd.ErrOrStderr()), Logger: log, Report: report, ReportHealth: conditions.Set, ProbeMetrics: probes,
 		Audit: events, MirrorStore: mirrorStores(state.Settings.ControlConfig), PeerStores: peerStores(state.Settings.ControlConfig),
 	})
 }

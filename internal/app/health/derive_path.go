@@ -1,0 +1,268 @@
+package health
+
+import (
+	"fmt"
+	"maps"
+	"net"
+	"slices"
+	"strings"
+
+	"github.com/redoubtdb/redoubt/control/spec"
+	"github.com/redoubtdb/redoubt/control/wire"
+	"github.com/redoubtdb/redoubt/internal/app/admin"
+	"github.com/redoubtdb/redoubt/internal/app/health/probe"
+	"github.com/redoubtdb/redoubt/internal/telemetry/condition"
+	"github.com/redoubtdb/redoubt/internal/telemetry/insight"
+)
+
+// The conditions of an application's path. A primary's own verdict says whether it refuses clients or writes, and the
+// machines' probes say whether clients get there. Both come with their duration, so a single check can tell an outage
+// from a failover. These checks run last, and add nothing that another condition already explains.
+
+// witness is a machine with its results for one cluster.
+type witness struct {
+	name, address string
+	probe.Cluster
+}
+
+func lasts(v insight.Verdict) bool { return v.For >= condition.RefusalGrace }
+
+func (s subject) checkPath(c Cluster) {
+	witnesses, unprobed := s.witnesses(c)
+	serving := map[int]Node{} // the primaries that some machine should reach
+	for _, shard := range c.Live.Shards {
+		if n, ok := primaryOf(c, shard); ok {
+			s := s.in(fmt.Sprint("shard ", shard.Shard))
+			if s.checkRefusals(n, witnesses); s.checkReachable(c, n, witnesses) {
+				serving[shard.Shard] = n
+			}
+		}
+	}
+	s.checkServedCertificates(witnesses)
+	s.checkEndpoints(c, serving, witnesses)
+	s.checkFailureRates(c, witnesses)
+	if len(unprobed) > 0 && !s.reports(unknown, condition.ReportMissing) {
+		s.in("probes").advise(condition.ReportMissing, unknown, "it is unknown whether clients can write: "+strings.Join(unprobed, "; "),
+			"Probes need etcd, and this version on the servers and nodes. `redoubt server ls` and `redoubt cluster show {cluster}` show the versions.")
+	}
+}
+
+// reports tells whether the cluster or the installation already has one of some conditions.
+func (s subject) reports(severity wire.Severity, codes ...string) bool {
+	return slices.ContainsFunc(s.health.Conditions, func(c wire.Condition) bool {
+		return (c.Cluster == s.cluster || c.Cluster == "") && c.Severity == severity && slices.Contains(codes, c.Code)
+	})
+}
+
+// witnesses returns the machines with current results, and why others that should have some do not.
+func (s subject) witnesses(c Cluster) (all []witness, unprobed []string) {
+	hasEndpoint := c.Status.PrimaryPort != 0 || c.Spec.ClusterMode == spec.ModeEnabled && c.Status.ClusterEndpoint.Port != 0
+	for _, m := range s.machines {
+		if !hasEndpoint || !m.Up || m.Vitals == nil || m.Status == "removing" {
+			continue
+		}
+		report := m.Vitals.Probes
+		if report == nil {
+			unprobed = append(unprobed, "server "+m.Name+" runs an earlier version")
+			continue
+		}
+		switch results, listed := report.Clusters[s.cluster]; {
+		case !listed && min(report.Running, s.now().Sub(c.Created)) > MaxAge, results.Endpoint.Age > MaxAge:
+			unprobed = append(unprobed, "server "+m.Name+" has no recent probe")
+		case results.Endpoint.Outcome != "":
+			w := witness{m.Name, m.Address, results}
+			all = append(all, w)
+			if r, ok := w.lasting(insight.Unknown); ok && !slices.Contains(unprobed, r.Detail) {
+				unprobed = append(unprobed, r.Detail)
+			}
+		}
+	}
+	return all, unprobed
+}
+
+// lasting returns the first result with an outcome that has lasted.
+func (w witness) lasting(o insight.Outcome) (probe.Result, bool) {
+	results := []probe.Result{w.Endpoint}
+	for _, shard := range slices.Sorted(maps.Keys(w.Primaries)) {
+		results = append(results, w.Primaries[shard])
+	}
+	if i := slices.IndexFunc(results, func(r probe.Result) bool { return r.Outcome == o && lasts(r.Verdict) }); i >= 0 {
+		return results[i], true
+	}
+	return probe.Result{}, false
+}
+
+// of returns the machine's verdict on a primary, or the zero value if it has probed another node.
+func (w witness) of(primary Node) insight.Verdict {
+	if r := w.Primaries[primary.Shard]; r.Node == primary.ID {
+		return r.Verdict
+	}
+	return insight.Verdict{}
+}
+
+// primaryOf returns the primary of a shard that has clients.
+func primaryOf(c Cluster, shard admin.ShardStatus) (Node, bool) {
+	i := slices.IndexFunc(c.Nodes, func(n Node) bool { return shard.Leader != nil && n.Shard == shard.Shard && n.ID == shard.Leader.ID })
+	if i < 0 || shard.Membership != nil && shard.Membership.Slots.Empty() {
+		return Node{}, false
+	}
+	return c.Nodes[i], true
+}
+
+// verdicts returns a primary's own verdicts, or else what it has told a machine.
+func verdicts(primary Node, witnesses []witness) (admits, writes insight.Verdict) {
+	if v := primary.Answer.Vitals; v != nil {
+		return v.Admits, v.Writes
+	}
+	for _, w := range witnesses {
+		if v := w.of(primary); lasts(v) && !v.Outcome.OnTheWay() {
+			return v, v
+		}
+	}
+	return admits, writes
+}
+
+func (s subject) checkRefusals(primary Node, witnesses []witness) {
+	admits, writes := verdicts(primary, witnesses)
+	if admits.Outcome == insight.MaxClients && lasts(admits) {
+		limit := "its maxclients"
+		if v := primary.Answer.Vitals; v != nil {
+			limit += fmt.Sprint(" of ", v.MaxClients)
+		}
+		s.add(condition.ClientsRefused, critical, "%s, the primary of %s, has reached %s, and refuses new clients", primary.ID, s.part, limit)
+	}
+	if !writes.Outcome.Fails() || !lasts(writes) {
+		return
+	}
+	switch o, answered := writes.Outcome, primary.Answer.Vitals != nil; {
+	case o == insight.MaxClients, o == insight.WritesStopped:
+	case o == insight.OutOfMemory && answered: // see checkPrimary
+	case o == insight.OutOfMemory:
+		s.add(condition.MemorySpace, critical, "%s has reached its maxmemory, and rejects writes", s.part)
+	case o == insight.Busy && answered && !primary.Answer.Busy: // many commands are slow, but they do end
+	case primary.SlowScript.Name != "", primary.Repair.Quarantine != "":
+	case o == insight.LogFull && s.reports(critical, condition.BucketUnreachable, condition.SealingStalled, condition.EtcdSpace):
+	default:
+		s.explainSilence(primary)
+		s.add(condition.WritesRefused, critical, "%s, the primary of %s, accepts no writes: %s", primary.ID, s.part, writes.Detail)
+	}
+}
+
+// explainSilence withdraws the condition that a node's report is missing, once the cause is known.
+func (s subject) explainSilence(n Node) {
+	s.health.Conditions = slices.DeleteFunc(s.health.Conditions, func(c wire.Condition) bool {
+		return c.Code == condition.ReportMissing && c.Cluster == s.cluster && c.Part == n.ID
+	})
+}
+
+// checkReachable returns false if no machine reaches a primary. In cluster mode, clients connect to the primary
+// themselves, so its own machine does not count against two others.
+func (s subject) checkReachable(c Cluster, primary Node, witnesses []witness) bool {
+	host, _, _ := net.SplitHostPort(primary.Address) // a malformed one is no machine's
+	who := "no machine"
+	var longest insight.Verdict
+	for _, w := range witnesses {
+		switch v := w.of(primary); {
+		case v.Outcome == insight.Down:
+			if v.For >= longest.For {
+				longest = v
+			}
+		case c.Spec.ClusterMode == spec.ModeEnabled && w.address == host && len(witnesses) > 2:
+			who = "no other machine"
+		case v.Outcome != "":
+			return true
+		}
+	}
+	if lasts(longest) {
+		s.explainSilence(primary)
+		s.add(condition.PrimaryUnreachable, critical, "%s reaches %s, the primary of %s: %s", who, primary.ID, s.part, longest.Detail)
+	}
+	return longest.Outcome == ""
+}
+
+// checkServedCertificates reports the first certificate that clients reject. One machine alone that disputes its dates
+// has a wrong clock.
+func (s subject) checkServedCertificates(witnesses []witness) {
+	disputes := 0
+	for _, w := range witnesses {
+		r, invalid := w.lasting(insight.Certificate)
+		if dates, ok := w.lasting(insight.CertificateDates); ok && !invalid {
+			disputes++
+			r, invalid = dates, 2*disputes > len(witnesses)
+		}
+		if invalid && !s.reports(critical, condition.CertificateInvalid, condition.CertificateExpiring) {
+			of := "the endpoint on " + w.name
+			if r.Verdict != w.Endpoint.Verdict {
+				of = r.Node
+			}
+			s.in("served certificates").add(condition.CertificateInvalid, critical, "clients reject the certificate of %s: %s", of, r.Detail)
+		}
+	}
+}
+
+// fault returns why clients fail at this machine in particular, or the zero value.
+func (w witness) fault(c Cluster, serving map[int]Node) insight.Verdict {
+	clusterMode := c.Spec.ClusterMode == spec.ModeEnabled
+	switch r := w.Endpoint; r.Outcome {
+	case insight.Down:
+		return r.Verdict
+	case insight.RelayFull:
+		r.Detail = "its relay has reached its limit of clients"
+		return r.Verdict
+	case insight.Unreachable, insight.NoPrimary:
+		// A result about a former primary is outdated, unless it lasts: then the machine is cut off from etcd too.
+		if len(serving) > 0 && (clusterMode || r.Node == serving[0].ID || r.Node != "" && r.For > 2*condition.RefusalGrace) {
+			return r.Verdict
+		}
+	}
+	for _, shard := range slices.Sorted(maps.Keys(serving)) {
+		if v := w.of(serving[shard]); clusterMode && v.Outcome == insight.Down {
+			v.Detail = fmt.Sprintf("it does not reach the primary of shard %d: %s", shard, v.Detail)
+			return v
+		}
+	}
+	return insight.Verdict{}
+}
+
+func (s subject) checkEndpoints(c Cluster, serving map[int]Node, witnesses []witness) {
+	severity, others := critical, ", and on every other machine"
+	// A machine that is too old to probe may well serve.
+	if slices.ContainsFunc(witnesses, func(w witness) bool { return w.fault(c, serving).Outcome == "" }) ||
+		slices.ContainsFunc(s.machines, func(m Machine) bool { return m.Up && (m.Vitals == nil || m.Vitals.Probes == nil) }) {
+		severity = warning
+	}
+	if severity == warning || len(witnesses) == 1 {
+		others = ""
+	}
+	for _, w := range witnesses {
+		switch v := w.fault(c, serving); {
+		case !lasts(v):
+		case v.Outcome == insight.RelayFull && s.reports(critical, condition.ClientsRefused):
+		case v.Outcome == insight.NoPrimary && s.reports(critical, condition.WritesRefused):
+		default:
+			s.machine = w.name
+			s.add(condition.EndpointDown, severity, "the endpoint fails on %s%s: %s", w.name, others, v.Detail)
+		}
+	}
+	for i, m := range s.health.Machines {
+		s.health.Machines[i].State = wire.StateOf(s.health.Where(func(c wire.Condition) bool { return c.Machine == m.Name }))
+	}
+}
+
+// checkFailureRates reports the process with the highest rate. A relay and its node count the same refusals.
+func (s subject) checkFailureRates(c Cluster, witnesses []witness) {
+	where, highest := "", 0.0
+	for _, n := range c.Nodes {
+		if v := n.Answer.Vitals; v != nil && v.FailuresPerMinute > highest {
+			where, highest = n.ID, v.FailuresPerMinute
+		}
+	}
+	for _, w := range witnesses {
+		if w.FailuresPerMinute > highest {
+			where, highest = "the relay on "+w.name, w.FailuresPerMinute
+		}
+	}
+	if highest >= condition.FailuresPerMinute && !s.reports(critical, condition.ClientsRefused, condition.CertificateInvalid, condition.NoPrimary, condition.PrimaryUnreachable) {
+		s.add(condition.ConnectionsFailing, warning, "%s refuses or cuts off %.0f connections a minute", where, highest)
+	}
+}
