@@ -13,9 +13,12 @@ import (
 	"testing"
 	"time"
 
+	"github.com/prometheus/client_golang/prometheus"
+
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/crypto/pki"
 	"github.com/redoubtdb/redoubt/internal/storage/region/writable"
+	"github.com/redoubtdb/redoubt/internal/telemetry/audit"
 	"github.com/redoubtdb/redoubt/internal/telemetry/insight"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 	"github.com/redoubtdb/redoubt/node/endpoint"
@@ -164,7 +167,11 @@ func (l *linesWithAddress) Write(b []byte) (int, error) {
 func TestProbeLeavesNoTrace(t *testing.T) {
 	t.Parallel()
 	var lines linesWithAddress
-	p := startProbed(t, func(cfg *Config) { cfg.Logger = slog.New(slog.NewTextHandler(&lines, nil)) })
+	var audited strings.Builder
+	events, metrics := audit.New(audit.Options{}, audit.Stream("test", &audited)), prometheus.NewRegistry()
+	p := startProbed(t, func(cfg *Config) {
+		cfg.Logger, cfg.Audit, cfg.Metrics = slog.New(slog.NewTextHandler(&lines, nil)), events, metrics
+	})
 	n, c := p.node, talk(t, p.node)
 	c.Get("CONFIG SET maxmemory-policy allkeys-lru")
 	c.Get("SET k v")
@@ -175,13 +182,35 @@ func TestProbeLeavesNoTrace(t *testing.T) {
 		return fmt.Sprint(tally.Keys, tally.Stats, tally.Commands, tally.Errors, n.committedSeq(), s.Connections.Load(), s.NetInput.Load(), s.Reads.Load(),
 			n.server.Failures(), n.server.Clients(), lines.Load())
 	}
-	before := traces()
-	for range 5 {
+	const rounds = 40
+	before, requests := traces(), countStoreRequests(t, metrics)
+	for range rounds {
 		p.await(insight.Accepted)
 	}
 	if after := traces(); after != before || n.engine.Tally().Keys != 1 {
 		t.Errorf("before the probes: %s\nafter them: %s", before, after)
 	}
+	if requests = countStoreRequests(t, metrics) - requests; requests >= rounds { // the node makes a few by itself
+		t.Errorf("%v requests to the bucket", requests)
+	}
+	if events.Close(); strings.Count(audited.String(), "\n") != 1 {
+		t.Errorf("the audit log has more than CONFIG SET: %s", &audited)
+	}
+}
+
+func countStoreRequests(t *testing.T, metrics prometheus.Gatherer) (n float64) {
+	families, err := metrics.Gather()
+	for _, f := range families {
+		if f.GetName() == "STOREMETRIC" {
+			for _, m := range f.Metric {
+				n += m.Counter.GetValue()
+			}
+		}
+	}
+	if n == 0 {
+		t.Fatal("no requests are counted", err)
+	}
+	return n
 }
 
 // beginProbe completes a probe's handshake with a key that is not in etcd.

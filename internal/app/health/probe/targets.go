@@ -68,7 +68,10 @@ func readPrimaries(ctx context.Context, etcd *clientv3.Client, name string) (map
 			}
 			claims = slices.DeleteFunc(claims, func(n etcdfence.NodeInfo) bool { return state.Leader == nil || n.ID != state.Leader.NodeID })
 		}
-		primaries[shard] = cmp.Or(claims...)
+		// A shard that a resharding adds or removes is without nodes for a while, and then has no clients either.
+		if len(claims) > 0 || topology.Shard(shard).State == etcdfence.Active {
+			primaries[shard] = cmp.Or(claims...)
+		}
 	}
 	return primaries, nil
 }
