@@ -7,13 +7,12 @@ import (
 	"io"
 	"log/slog"
 	"net"
+	"net/http"
 	"strings"
 	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
-
-	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/crypto/pki"
@@ -168,9 +167,9 @@ func TestProbeLeavesNoTrace(t *testing.T) {
 	t.Parallel()
 	var lines linesWithAddress
 	var audited strings.Builder
-	events, metrics := audit.New(audit.Options{}, audit.Stream("test", &audited)), prometheus.NewRegistry()
+	events, bucket := audit.New(audit.Options{}, audit.Stream("test", &audited)), new(countedRequests)
 	p := startProbed(t, func(cfg *Config) {
-		cfg.Logger, cfg.Audit, cfg.Metrics = slog.New(slog.NewTextHandler(&lines, nil)), events, metrics
+		cfg.Logger, cfg.Audit, cfg.Store = slog.New(slog.NewTextHandler(&lines, nil)), events, testStoreBy(t, bucket)
 	})
 	n, c := p.node, talk(t, p.node)
 	c.Get("CONFIG SET maxmemory-policy allkeys-lru")
@@ -183,14 +182,14 @@ func TestProbeLeavesNoTrace(t *testing.T) {
 			n.server.Failures(), n.server.Clients(), lines.Load())
 	}
 	const rounds = 40
-	before, requests := traces(), countStoreRequests(t, metrics)
+	before, requests := traces(), bucket.Load()
 	for range rounds {
 		p.await(insight.Accepted)
 	}
 	if after := traces(); after != before || n.engine.Tally().Keys != 1 {
 		t.Errorf("before the probes: %s\nafter them: %s", before, after)
 	}
-	if requests = countStoreRequests(t, metrics) - requests; requests >= rounds { // the node makes a few by itself
+	if requests = bucket.Load() - requests; requests >= rounds { // the node makes a few by itself
 		t.Errorf("%v requests to the bucket", requests)
 	}
 	if events.Close(); strings.Count(audited.String(), "\n") != 1 {
@@ -198,19 +197,11 @@ func TestProbeLeavesNoTrace(t *testing.T) {
 	}
 }
 
-func countStoreRequests(t *testing.T, metrics prometheus.Gatherer) (n float64) {
-	families, err := metrics.Gather()
-	for _, f := range families {
-		if f.GetName() == "STOREMETRIC" {
-			for _, m := range f.Metric {
-				n += m.Counter.GetValue()
-			}
-		}
-	}
-	if n == 0 {
-		t.Fatal("no requests are counted", err)
-	}
-	return n
+type countedRequests struct{ atomic.Int64 }
+
+func (c *countedRequests) RoundTrip(r *http.Request) (*http.Response, error) {
+	c.Add(1)
+	return http.DefaultTransport.RoundTrip(r)
 }
 
 // beginProbe completes a probe's handshake with a key that is not in etcd.

@@ -79,17 +79,17 @@ func pathCases() []deriveCase {
 		{"probed import", "", func(f *fixture) { f.refusing(insight.Importing) }},
 		{"probed without a primary", "critical NoPrimary shop", func(f *fixture) { f.probing("abc", insight.NoPrimary, down).shard.Leader = nil }},
 
-		{"port taken", "warning EndpointDown shopb", func(f *fixture) { f.probing("b", down, fine) }},
+		{"port taken", "warning EndpointDown bshop", func(f *fixture) { f.probing("b", down, fine) }},
 		{"relay restarts", "", func(f *fixture) { f.probing("b", down, fine, func(c *probe.Cluster) { c.Endpoint.For-- }) }},
-		{"relay cut off", "warning EndpointDown shopb", func(f *fixture) { f.probing("b", cutOff, down) }},
-		{"relay full", "warning EndpointDown shopb", func(f *fixture) { f.probing("b", insight.RelayFull, fine) }},
-		{"no relay", "critical EndpointDown shopa, critical EndpointDown shopb, critical EndpointDown shopc", func(f *fixture) { f.probing("abc", down, fine) }},
+		{"relay cut off", "warning EndpointDown bshop", func(f *fixture) { f.probing("b", cutOff, down) }},
+		{"relay full", "warning EndpointDown bshop", func(f *fixture) { f.probing("b", insight.RelayFull, fine) }},
+		{"no relay", "critical EndpointDown ashop, critical EndpointDown bshop, critical EndpointDown cshop", func(f *fixture) { f.probing("abc", down, fine) }},
 		{"packet filter", "critical PrimaryUnreachable shop", func(f *fixture) { *f.probing("abc", cutOff, down).primary = silent }},
 		{"former primary", "", func(f *fixture) {
 			f.probing("abc", cutOff, down)
 			f.shard.Leader.ID, f.cluster.Nodes[0].ID = "next", "next"
 		}},
-		{"one machine misses a shard", "warning EndpointDown shopb", func(f *fixture) { f.inClusterMode().probing("b", fine, down) }},
+		{"one machine misses a shard", "warning EndpointDown bshop", func(f *fixture) { f.inClusterMode().probing("b", fine, down) }},
 		{"only its machine reaches a shard", "critical PrimaryUnreachable shop", func(f *fixture) { f.inClusterMode().probing("bc", fine, down) }},
 
 		{"name missing", "critical CertificateInvalid shop", func(f *fixture) { f.probing("abc", insight.Certificate, fine) }},

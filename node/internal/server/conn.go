@@ -192,7 +192,7 @@ func (c *conn) Read(b []byte) (int, error) {
 	if l := c.link(); l != nil {
 		n, err = l.decode(b[:n], err)
 	}
-	if c.known || !channel.BeginsProbe(b[:n]) {
+	if c.known || n > 0 && !channel.BeginsProbe(b[:n]) {
 		c.srv.Stats.NetInput.Add(uint64(n))
 		c.srv.Stats.Reads.Add(1)
 	}

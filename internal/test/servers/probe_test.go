@@ -1,0 +1,54 @@
+package servers
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"strings"
+	"testing"
+
+	"github.com/redoubtdb/redoubt/internal/test/cluster"
+	"github.com/redoubtdb/redoubt/internal/test/stores"
+	"github.com/redoubtdb/redoubt/internal/test/testenv"
+)
+
+func TestProbesOfAServer(t *testing.T) {
+	testenv.Exhaustive(t)
+	const ports = 16
+	m, first := newMachine(t, "a", testenv.Redoubt(t)), testenv.FreePorts(t, ports)
+	m.Start(m.InitArgs(stores.StartVersityGW(t), "--ports", fmt.Sprint(first, "-", first+ports-1))...).AwaitReady()
+	m.createShop("--num-replicas-per-shard", "0", "--num-shards", "2")
+	status := func() string {
+		out, _ := cluster.Run(t, m.Command("status"))
+		return out
+	}
+	if out := status(); strings.Contains(out, "clients can write") || strings.Contains(out, "critical") {
+		t.Errorf("right after the creation:\n%s", out)
+	}
+
+	port := fmt.Sprint(first + ports/2)
+	foreign, err := net.Listen("tcp", "127.0.0.1:"+port)
+	must(t, err)
+	defer foreign.Close()
+	out := m.Run(1, "cluster", "create", "cache", "--num-replicas-per-shard", "0", "--port", port, "--wait")
+	contains(t, out, "fails on machine a", "another program", "rediss://")
+	m.AwaitOutput("status", "EndpointDown")
+	t.Log(out, status())
+	foreign.Close()
+	testenv.Eventually(t, patience, "the repair to show", func(context.Context) error {
+		if out := status(); strings.Contains(out, "EndpointDown") {
+			return fmt.Errorf("status:\n%s", out)
+		}
+		return nil
+	})
+
+	resp, err := http.Get(fmt.Sprintf("http://127.0.0.1:%d/metrics", m.Port+6))
+	must(t, err)
+	defer resp.Body.Close()
+	page, err := io.ReadAll(resp.Body)
+	must(t, err)
+	contains(t, string(page), `cluster="shop",path="endpoint",result="ok"`, `cluster="shop",path="primary",result="ok"`,
+		`cluster="cache",path="endpoint",result="down"`, `redoubt_probe_duration_seconds_count{cluster="shop"`)
+}
