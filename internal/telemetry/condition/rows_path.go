@@ -18,7 +18,7 @@ var pathRows = []Row{
 		Code:   ClientsRefused,
 		Area:   AreaLimits,
 		Levels: []Level{{Severity: Critical, When: "A primary has been at `maxclients` for " + Span(RefusalGrace) + "."}},
-		Impact: "New connections fail with `-ERR max number of clients reached`, or during the TLS handshake. Open connections keep working.",
+		Impact: "New connections fail with `-ERR max number of clients reached`, or during the TLS handshake. Some clients, such as go-redis, report only `EOF` or `broken pipe`. Open connections keep working.",
 		Advice: "Close idle connections, or raise maxclients in the cluster's parameter group.",
 		Steps: []string{
 			"Look for an application that leaks connections: `CLIENT LIST` on an open connection shows each client's address and idle time. Restart that application.",
