@@ -58,7 +58,7 @@ func (s subject) reports(severity wire.Severity, codes ...string) bool {
 func (s subject) witnesses(c Cluster) (all []witness, unprobed []string) {
 	hasEndpoint := c.Status.PrimaryPort != 0 || c.Spec.ClusterMode == spec.ModeEnabled && c.Status.ClusterEndpoint.Port != 0
 	for _, m := range s.machines {
-		if !hasEndpoint || !m.Up || m.Vitals == nil || m.Status == "removing" {
+		if !hasEndpoint || !m.Up || m.Restarting || m.Vitals == nil || m.Status == "removing" {
 			continue
 		}
 		report := m.Vitals.Probes
@@ -226,9 +226,9 @@ func (w witness) fault(c Cluster, serving map[int]Node) insight.Verdict {
 
 func (s subject) checkEndpoints(c Cluster, serving map[int]Node, witnesses []witness) {
 	severity, others := critical, ", and on every other machine"
-	// A machine that is too old to probe may well serve.
+	// A machine that restarts, or is too old to probe, may well serve.
 	if slices.ContainsFunc(witnesses, func(w witness) bool { return w.fault(c, serving).Outcome == "" }) ||
-		slices.ContainsFunc(s.machines, func(m Machine) bool { return m.Up && (m.Vitals == nil || m.Vitals.Probes == nil) }) {
+		slices.ContainsFunc(s.machines, func(m Machine) bool { return m.Restarting || m.Up && (m.Vitals == nil || m.Vitals.Probes == nil) }) {
 		severity = warning
 	}
 	if severity == warning || len(witnesses) == 1 {
@@ -242,10 +242,17 @@ func (s subject) checkEndpoints(c Cluster, serving map[int]Node, witnesses []wit
 		default:
 			s.machine = w.name
 			s.add(condition.EndpointDown, severity, "the endpoint fails on %s%s: %s", w.name, others, v.Detail)
+			s.raiseMachineState(severity)
 		}
 	}
+}
+
+// raiseMachineState accounts for a condition that is added after its machine has been checked.
+func (s subject) raiseMachineState(to wire.Severity) {
 	for i, m := range s.health.Machines {
-		s.health.Machines[i].State = wire.StateOf(s.health.Where(func(c wire.Condition) bool { return c.Machine == m.Name }))
+		if m.Name == s.machine && to.Compare(m.State) > 0 {
+			s.health.Machines[i].State = to
+		}
 	}
 }
 

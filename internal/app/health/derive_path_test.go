@@ -81,6 +81,7 @@ func pathCases() []deriveCase {
 
 		{"port taken", "warning EndpointDown bshop", func(f *fixture) { f.probing("b", down, fine) }},
 		{"relay restarts", "", func(f *fixture) { f.probing("b", down, fine, func(c *probe.Cluster) { c.Endpoint.For-- }) }},
+		{"relay of a restarting server", "", func(f *fixture) { f.probing("a", down, fine).machine.Restarting = true }},
 		{"relay cut off", "warning EndpointDown bshop", func(f *fixture) { f.probing("b", cutOff, down) }},
 		{"relay full", "warning EndpointDown bshop", func(f *fixture) { f.probing("b", insight.RelayFull, fine) }},
 		{"no relay", "critical EndpointDown ashop, critical EndpointDown bshop, critical EndpointDown cshop", func(f *fixture) { f.probing("abc", down, fine) }},
