@@ -28,6 +28,13 @@ func (b *Bound) Reserve(bytes int64, what string) error {
 	return noRoom(what)
 }
 
+// tickAfter follows the addition of some bytes to the work, and calls Tick once for each piece.
+func (m *Merge) tickAfter(bytes int64) {
+	if m.work%int64(m.o.Bound.Piece) < bytes {
+		m.o.Bound.Tick()
+	}
+}
+
 // noRoom is an ErrNoRoom with what did not fit.
 type noRoom string
 

@@ -59,7 +59,7 @@ func (s *shard) tally(ctx context.Context, budget int64) (work int64, _ error) {
 	return m.work, err
 }
 
-// In these, each # is a digit, and @ one of two keys. The last ones of each type are rare.
+// In these, each # is a digit, @ one of two keys, and % a literal #. The last ones of each type are rare.
 var largeValueCommands = map[string][2]string{
 	"string": {"append @ ####################|setrange @ ### #####|setbit @ #### 1|setbit @ #### 0", "bitfield @ incrby u8 ### 1|bitop xor @ @ @|set @ # keepttl"},
 	"hash": {"hset @ f## # f## #|hmset @ f## #|hdel @ f## f##|hincrby @ f## 1|hsetnx @ f## #|hsetex @ px 9#000 fields 2 f## # f## #|" +
@@ -67,6 +67,18 @@ var largeValueCommands = map[string][2]string{
 	"set":  {"sadd @ m## m## ## m##|srem @ m##|spop @|smove @ @ m##", "spop @ ##|sunionstore @ @ @"},
 	"zset": {"zadd @ ## m## #.# m## -inf m##|zincrby @ 0.1 m##|zrem @ m##|zpopmin @|zremrangebyscore @ (5# 5#", "zremrangebyscore @ -inf +inf|zpopmax @ ###|zremrangebyrank @ # #"},
 	"lex":  {"zadd @ 0 m## 0 m## 0 m##|zremrangebylex @ [m5# (m5#", "zremrangebylex @ - +|zremrangebylex @ - [m9"},
+	"ranks": {"zadd @ ## m## -#.# m## # m### 0 m## inf m##|zadd @ # m### -0 m### -inf m##|zincrby @ 0.1 m##|zrem @ m## m##|zremrangebyrank @ 0 -1##|" +
+		"zremrangebyrank @ 1## -1|zremrangebyrank @ 2# 2#|zremrangebyrank @ -# -#|zremrangebyscore @ (5# 5#|zremrangebyscore @ -1.# (-1.#",
+		"zremrangebyrank @ -## ##|zremrangebyrank @ 0 -1|zremrangebyscore @ -0 #|zremrangebyscore @ (# inf|zrangestore @ @ # -#|zrangestore c @ # ## rev"},
+	"few ranks": {"zadd @ # m## # m## # m## # m##|zremrangebyrank @ 0 -#|zremrangebyrank @ # #|zpopmin @ 2", "zremrangebyscore @ 0 #|zrangestore c @ # # byscore"},
+	"lex ranks": {"zadd @ 0 m## 0 m## 0 m##|zremrangebyrank @ 3# 3#", "zremrangebylex @ [m5# (m6#"},
+	"fields": {"bitfield @ incrby u5 %### ## get u8 #####|bitfield @ overflow sat incrby i1# #### -#### set u# #### ##|setrange @ ### #####|setbit @ #### 1|" +
+		"bitfield @ overflow fail incrby u# ### ## overflow wrap incrby i64 ### -##################|append @ ##|set c ########################",
+		"bitfield @ overflow fail set u1 2#### 2|bitop xor @ a b c|bitop and c @ @|bitop not @ @|bitop diff d @ c absent|bitop or @ c|del @"},
+	"set algebra": {"sadd @ m## ### m###|sadd c m##|spop @|smove @ @ m##", "sunionstore @ @ c absent|sinterstore d# a b|sdiffstore @ @ c|sdiffstore d# c @|sunionstore @ c"},
+	"zset algebra": {"zadd @ 0.## m## #.# m## ##.# m##|zadd c 0.### m## 0.# m##|sadd s m##|zadd @ inf m1#|zremrangebyrank @ 5# 5#",
+		"zunionstore d## 4 a b c s|zinterstore d## 3 c b a weights 0.# 0.# #|zinterstore d## 2 a b weights 0 1|zdiffstore d# 2 @ s|" +
+			"zunionstore @ 3 @ @ absent aggregate max|zunionstore d# 2 @ s aggregate count|zinterstore @ 2 c s"},
 	"list": {"lpush @ ## ## ## ## e##|rpush @ ## ## ## ## e##|lpop @|rpop @ #|lset @ ## ##|lset @ -## ##|linsert @ before ## ##|linsert @ after ## ##|" +
 		"lrem @ # ##|lrem @ -1 ##|lmove @ @ left right|lmove @ @ right left", "ltrim @ # -1#|lpop @ ##"},
 	"stream": {"xadd @ 1-* f ##|xadd @ 1-* g ##|xadd @ maxlen 1## 1-* f #|xdel @ 1-##|xgroup create @ g 0|xreadgroup group g c# count 3 streams @ >|" +
@@ -85,13 +97,15 @@ func TestLargeValuesEqualFullReplay(t *testing.T) {
 				for step := 1; step <= 1500; step++ {
 					from := strings.Split(commands[0]+"|expire @ 9###", "|")
 					if r.IntN(40) == 0 {
-						from = strings.Split(commands[1]+"|"+commands[1]+"|rename @ @|copy @ @ replace|move @ 1|swapdb 0 1|persist @", "|")
+						from = strings.Split(commands[1]+"|"+commands[1]+"|rename @ @|copy @ @ replace|copy @ @ db 1 replace|move @ 1|swapdb 0 1|persist @", "|")
 					}
 					s.now++
 					s.run(0, strings.Fields(strings.Map(func(c rune) rune {
 						switch c {
 						case '#':
 							return '1' + r.Int32N(9)
+						case '%':
+							return '#'
 						case '@':
 							return 'a' + r.Int32N(2)
 						}
@@ -156,13 +170,15 @@ func (w *diskWatch) Err() error {
 
 func TestHugeValueTakesLittleMemoryAndLinearWork(t *testing.T) {
 	const budget, elements, growth = 512 << 10, 250, 6
-	for name, c := range map[string]struct{ add, change string }{
-		"stream": {"xadd k 1-* f $", "xdel k 1-?;xadd k maxlen 100000 1-* f $"},
-		"list":   {"rpush k $", "lmove k k left right;lset k ? $"},
-		"hash":   {"hset k %# $", "hdel k a?;hset k c# $"},
-		"set":    {"sadd k %#$", "spop k;sadd k c#$"},
-		"zset":   {"zadd k # %#$", "zremrangebyscore k -inf #;zadd k 1e6 c#$"},
-		"string": {"append k $", "setrange k 1?00 $;setbit k 1?000 1"},
+	for name, c := range map[string]struct{ add, change, last string }{
+		"stream": {"xadd k 1-* f $", "xdel k 1-?;xadd k maxlen 100000 1-* f $", "exists k"},
+		"list":   {"rpush k $", "lmove k k left right;lset k ? $", "exists k"},
+		"hash":   {"hset k %# $", "hdel k a?;hset k c# $", "exists k"},
+		"set":    {"sadd k %#$", "spop k;sadd k c#$", "exists k"},
+		"zset":   {"zadd k # %#$", "zremrangebyscore k -inf #;zadd k 1e6 c#$", "zunionstore k 1 k weights 2"},
+		"string": {"append k $", "setrange k 1?00 $;setbit k 1?000 1", "exists k"},
+		"ranks":  {"zadd k # %#$", "zadd k ? c#$;zremrangebyrank k 0 0;zremrangebyrank k -2 -2;zremrangebyscore k # #;expire k 100", "exists k"},
+		"fields": {"append k $", "bitfield k incrby u13 1?000 1 set i64 2?111 -1", "copy k c;bitop and k k c;del c"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			var work, accesses [2]int64
@@ -173,7 +189,7 @@ func TestHugeValueTakesLittleMemoryAndLinearWork(t *testing.T) {
 				s.base, s.described, s.log = s.saveInPieces(), Description{Keys: 1, Digest: s.live.Digest()}, nil
 				s.repeat(n, strings.ReplaceAll(c.add, "%", "b"))
 				s.repeat(n/10, c.change)
-				s.repeat(1, "rename k renamed;expire renamed 100")
+				s.repeat(1, c.last+";rename k renamed;expire renamed 100")
 
 				watch, before := &diskWatch{Context: t.Context(), every: int(accesses[0]) * growth / 30}, liveHeap()
 				var err error
@@ -208,9 +224,10 @@ func (s *shard) saveInPieces() []byte {
 
 func TestWhatCannotBeDividedIsRefusedWithoutRoom(t *testing.T) {
 	for _, c := range []struct{ base, log, want string }{
-		{"zadd secret # #$", "zremrangebyrank secret 0 0", "ZREMRANGEBYRANK"},
-		{"sadd secret #$", "sunionstore other secret", "SUNIONSTORE"},
-		{"set secret #", "bitfield secret set u8 80000000 1", "BITFIELD"},
+		{"zadd secret 0 #$", "zremrangebylex secret - [1;zremrangebyrank secret 0 0", "ZREMRANGEBYRANK"},
+		{"zadd secret # #$", "zrangestore other secret 1 5 byscore", "ZRANGESTORE"},
+		{"sadd secret #$", "sunionstore other secret", largePart},
+		{"set secret #", "bitfield secret set u8 80000000 1", "a part of a large string"},
 		{`json.set secret $ [] nx;json.arrappend secret $ "` + strings.Repeat("x", 20_000) + `"`, "exists secret", "JSON document"},
 	} {
 		s := newShard(t)

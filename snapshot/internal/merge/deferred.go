@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"crypto/rand"
 	"encoding/binary"
+	"errors"
 
 	"github.com/redoubtdb/redoubt/internal/storage/logslice"
 	"github.com/redoubtdb/redoubt/node/command"
@@ -22,8 +23,18 @@ type deferredValue interface {
 	restore(ks *keyspace.Keyspace, key logslice.Key, what string) error
 	// pieces calls fn with the value's pieces, which have the name and expiry of a key. It is the value's last use.
 	pieces(key keyspace.Ref, fn func(keyspace.Piece) error) error
+	// clone returns a settled copy, which no key has yet. A settled value has no changes to replay.
+	clone() (deferredValue, error)
+	// size is the bytes of a settled value.
+	size() int64
+	// confirm checks what was assumed of the value. Error: errWrongAssumption.
+	confirm() error
+	placeholder() []byte
 	close()
 }
+
+// errBadPart is not an ErrBadEffect, which would blame the log, and which a repair would skip with the value half built.
+var errBadPart = errors.New("a change of a large value cannot be applied to one of its parts")
 
 // deferrer keeps the large values of one pass on disk. In the keyspace, each has a placeholder: a string with a random
 // token and the value's number. Effects that do not read a value, such as RENAME or PEXPIREAT, apply to that.
@@ -34,9 +45,12 @@ type deferrer struct {
 	replayer *command.Replayer
 
 	token   []byte
-	values  []deferredValue
-	whole   map[uint64]bool // hashes of the names whose values an effect has needed whole; nil: all are
-	checkAt int64           // the memory at which large values are looked for
+	values  map[string]deferredValue // by placeholder
+	created uint64                   // values so far
+	loading deferredValue            // the one whose pieces the base is giving
+	sweptAt int64                    // see sweep
+	whole   map[uint64]bool          // hashes of the names whose values an effect has needed whole; nil: all are
+	checkAt int64                    // the memory at which large values are looked for
 
 	samples *keyspace.Keyspace // see deferredTable
 	sampler *command.Replayer
@@ -46,6 +60,7 @@ type deferrer struct {
 
 func newDeferrer(m *Merge, ks *keyspace.Keyspace, replayer *command.Replayer, defers bool) *deferrer {
 	d := &deferrer{Bound: m.o.Bound, m: m, ks: ks, replayer: replayer, token: []byte(rand.Text()), samples: newScratch()}
+	d.values = map[string]deferredValue{}
 	if d.sampler = command.NewReplayer(m.o.Table, d.samples, nil); defers {
 		d.whole = map[uint64]bool{}
 	}
@@ -63,12 +78,46 @@ func (d *deferrer) close() {
 
 // valueOf returns the value that a key is the placeholder of, or nil.
 func (d *deferrer) valueOf(ref keyspace.Ref) deferredValue {
-	if d == nil || ref.Type() != keyspace.TypeString {
+	if d == nil || ref.Type() != keyspace.TypeString || !bytes.HasPrefix(ref.Str(), d.token) {
 		return nil
 	}
-	if number, ok := bytes.CutPrefix(ref.Str(), d.token); ok {
-		return d.values[binary.LittleEndian.Uint32(number)]
+	return d.values[string(ref.Str())]
+}
+
+// register returns the placeholder for a new value, which is closed by sweep or at the end of the pass.
+func (d *deferrer) register(v deferredValue) []byte {
+	d.created++
+	placeholder := binary.LittleEndian.AppendUint64(bytes.Clone(d.token), d.created)
+	d.values[string(placeholder)] = v
+	return placeholder
+}
+
+// sweep closes the values that no key has, so that a result which is stored again and again does not fill the disk.
+// It visits all keys, and therefore waits until as much other work has been done.
+func (d *deferrer) sweep() error {
+	const workPerValue = 1 << 10 // so that tiny values do not pile up in memory
+	work := d.m.work + workPerValue*int64(d.created)
+	if work-d.sweptAt < d.ks.MemoryUsed() {
+		return nil
 	}
+	used := map[deferredValue]bool{}
+	for db := range d.ks.NumDBs() {
+		d.ks.DB(db).Each(func(_ []byte, ref keyspace.Ref) bool {
+			used[d.valueOf(ref)] = true
+			return true
+		})
+	}
+	for placeholder, v := range d.values {
+		if used[v] {
+			continue
+		}
+		if err := v.confirm(); err != nil {
+			return err
+		}
+		v.close()
+		delete(d.values, placeholder)
+	}
+	d.sweptAt = work
 	return nil
 }
 
@@ -85,14 +134,12 @@ func (d *deferrer) mayDefer(name []byte) bool { return d.whole != nil && !d.whol
 
 // begin gives an absent key an empty deferred value.
 func (d *deferrer) begin(key logslice.Key, typ keyspace.Type, expireAt int64) (v deferredValue) {
-	placeholder := binary.LittleEndian.AppendUint32(bytes.Clone(d.token), uint32(len(d.values)))
 	if typ == keyspace.TypeString {
-		v = &deferredString{d: d, log: d.m.newEffects()}
+		v = d.newString()
 	} else {
-		v = newDeferredTable(d, typ, placeholder)
+		v = d.newTable(typ)
 	}
-	d.values = append(d.values, v)
-	d.ks.DB(key.DB).SetString(key.Name, placeholder)
+	d.ks.DB(key.DB).SetString(key.Name, v.placeholder())
 	setExpiry(d.ks.DB(key.DB), key.Name, expireAt)
 	return v
 }
@@ -107,9 +154,9 @@ func setExpiry(db *keyspace.DB, name []byte, at int64) {
 func (d *deferrer) load(db int, p keyspace.Piece) error {
 	key := logslice.Key{DB: db, Name: p.Key()}
 	if p.Offset == 0 {
-		d.begin(key, p.Type(), p.ExpireAt())
+		d.loading = d.begin(key, p.Type(), p.ExpireAt())
 	}
-	if err := d.values[len(d.values)-1].add(p.Ref); err != nil || !p.Last() || d.mayDefer(key.Name) {
+	if err := d.loading.add(p.Ref); err != nil || !p.Last() || d.mayDefer(key.Name) {
 		return err
 	}
 	return d.restore(key, wholeValues)
@@ -140,7 +187,10 @@ func (d *deferrer) restore(key logslice.Key, what string) error {
 	return err
 }
 
-const wholeValues = "a large value that cannot be divided"
+const (
+	wholeValues = "a large value that cannot be divided"
+	largePart   = "a part of a large value"
+)
 
 // check defers the values that have become large. It fails if the rest has outgrown the budget and the free memory.
 func (d *deferrer) check() error {
@@ -178,8 +228,8 @@ func (d *deferrer) write(log *effects, tag uint64, global bool, args ...[]byte) 
 	return log.add(d.record)
 }
 
-// eachPart divides a log, which it closes, and calls fn with each part. Every part gets the global changes.
-func (d *deferrer) eachPart(log *effects, n int, choose func(tag uint64) int, fn func(i int, part *effects) error) error {
+// eachPart divides a log, which it closes, and calls fn with each part. choose returns the parts that get a change.
+func (d *deferrer) eachPart(log *effects, n int, choose func(record) (first, last int), fn func(i int, part *effects) error) error {
 	defer log.Close()
 	if n == 1 {
 		return fn(0, log)
@@ -190,10 +240,8 @@ func (d *deferrer) eachPart(log *effects, n int, choose func(tag uint64) int, fn
 		defer parts[i].Close()
 	}
 	err := log.drain(func(r record) error {
-		if !r.global() {
-			return parts[choose(r.tag())].add(r)
-		}
-		for _, part := range parts {
+		first, last := choose(r)
+		for _, part := range parts[first : last+1] {
 			if err := part.add(r); err != nil {
 				return err
 			}

@@ -2,10 +2,12 @@ package merge
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"strings"
 
 	"github.com/redoubtdb/redoubt/internal/storage/logslice"
+	"github.com/redoubtdb/redoubt/node/command"
 	"github.com/redoubtdb/redoubt/node/keyspace"
 	"github.com/redoubtdb/redoubt/wal"
 )
@@ -13,9 +15,18 @@ import (
 // errNeedsWhole says that an effect cannot be deferred. Nothing has changed.
 var errNeedsWhole = errors.New("the effect needs the whole value")
 
-// apply applies or defers an effect. It defers only well-formed effects of the kinds that it knows. Any other gets its
-// values whole, so that the command's handler decides the outcome.
+// apply applies or defers an effect.
 func (d *deferrer) apply(f wal.Effect) error {
+	err := d.dispatch(f)
+	if errors.Is(err, command.ErrBadEffect) { // a wrong assumption must not be blamed on the log
+		return cmp.Or(d.confirm(), err)
+	}
+	return err
+}
+
+// dispatch defers only well-formed effects of the kinds that it knows. Any other gets its
+// values whole, so that the command's handler decides the outcome.
+func (d *deferrer) dispatch(f wal.Effect) error {
 	cmd, err := logslice.Table().Lookup(f.Args)
 	if err != nil || len(f.Args) < 2 || !d.ks.Has(f.DB) {
 		return d.replayer.Apply([]wal.Effect{f})
@@ -36,10 +47,14 @@ func (d *deferrer) apply(f wal.Effect) error {
 		return d.replayer.Apply([]wal.Effect{f})
 	case "append", "setrange", "setbit":
 		err = d.patch(cmd.Name, key, f.Args[2:])
+	case "bitfield":
+		err = d.patchFields(key, f.Args[2:])
 	case "smove":
 		err = d.moveMember(key, logslice.Key{DB: f.DB, Name: f.Args[2]}, f.Args[3])
 	default:
-		if _, v, _ := d.lookup(key); v != nil {
+		if storesResult(cmd.Name) {
+			err = d.store(cmd.Name, f)
+		} else if _, v, _ := d.lookup(key); v != nil {
 			if t, ok := v.(*deferredTable); ok {
 				err = t.apply(cmd.Name, key, f.Args)
 			}
@@ -80,6 +95,9 @@ func (d *deferrer) prepareWhole(name string, f wal.Effect) error {
 	}
 	var written int64
 	for _, w := range d.change.Writes {
+		if storesResult(name) { // the handler replaces a placeholder like any other value
+			break
+		}
 		size, err := bring(w.Key)
 		if written += size; err != nil {
 			return err
@@ -126,11 +144,12 @@ func (d *deferrer) moveMember(from, to logslice.Key, member []byte) error {
 
 // confirm checks what was assumed of any value, also of a deleted one. Error: errWrongAssumption.
 func (d *deferrer) confirm() error {
-	for i := 0; d != nil && i < len(d.values); i++ {
-		if t, ok := d.values[i].(*deferredTable); ok && t.assumed {
-			if err := t.settle(); err != nil {
-				return err
-			}
+	if d == nil {
+		return nil
+	}
+	for _, v := range d.values {
+		if err := v.confirm(); err != nil {
+			return err
 		}
 	}
 	return nil

@@ -21,24 +21,31 @@ import (
 // The key must be deleted exactly when the last member is. So a sample stays in memory: the members whose hash is at most
 // cut, as a sorted set. While that has a member, so has the value. Only when it is empty is the log replayed, and by then
 // most members have been removed, which pays for the replay.
+//
+// The sample cannot follow a removal by rank. After one, the log is also replayed when enough members have been removed by
+// name or rank to empty the value. Only a mix with removals by score can escape both checks, so the replay confirms them.
 type deferredTable struct {
 	d      *deferrer
 	typ    keyspace.Type
 	log    *effects
-	sample []byte // its key in deferrer.samples
+	sample []byte // its placeholder, and its key in deferrer.samples
 	cut    uint64
 
 	changed bool // the log does more than add each member once, so the next two are out of date
 	members int
 	expiry  int64 // keyspace.Piece.FirstExpiry
 	assumed bool  // see assume
+
+	byRank, byLex bool // the log has such a removal; never both
+	least         int  // a lower bound of the members, if none were removed by score
+	scans         int  // see mostScans
 }
 
 // A sample is halved when it has mostSampled members, or leastSampled ones that are large.
 const mostSampled, leastSampled = 128, 8
 
 // errWrongAssumption ends a pass before it has added anything to the result.
-var errWrongAssumption = errors.New("a set lacks a member that the log moves")
+var errWrongAssumption = errors.New("a large value lacks a member that it was assumed to have")
 
 var (
 	wordSADD, wordSREM, wordZADD  = []byte("SADD"), []byte("SREM"), []byte("ZADD")
@@ -46,22 +53,39 @@ var (
 	wordPXAT, wordFIELDS, wordOne = []byte("PXAT"), []byte("FIELDS"), []byte("1")
 )
 
-func newDeferredTable(d *deferrer, typ keyspace.Type, sample []byte) *deferredTable {
-	return &deferredTable{d: d, typ: typ, log: d.m.newEffects(), sample: sample, cut: math.MaxUint64}
+func (d *deferrer) newTable(typ keyspace.Type) *deferredTable {
+	t := &deferredTable{d: d, typ: typ, log: d.m.newEffects(), cut: math.MaxUint64}
+	t.sample = d.register(t)
+	return t
 }
+
+func (t *deferredTable) placeholder() []byte { return t.sample }
+func (t *deferredTable) size() int64         { return t.log.Size() }
 
 func (t *deferredTable) close() {
 	t.log.Close()
-	t.assumed = false
+	t.dropSample()
+	t.assumed, t.byRank = false, false
+}
+
+func (t *deferredTable) dropSample() {
+	t.d.samples.DB(0).Delete(t.sample)
+	t.d.samples.Reclaim()
+}
+
+// put adds a new member to a settled value, with the change that creates it.
+func (t *deferredTable) put(member []byte, score float64, args ...[]byte) error {
+	t.members++
+	t.least++
+	t.sampleAdded(member, score)
+	return t.d.write(t.log, hashOf(member), false, args...)
 }
 
 func (t *deferredTable) add(ref keyspace.Ref) (err error) {
 	t.d.Tick()
 	var digits [32]byte
 	put := func(member []byte, score float64, args ...[]byte) bool {
-		t.members++
-		t.sampleAdded(member, score)
-		err = t.d.write(t.log, hashOf(member), false, args...)
+		err = t.put(member, score, args...)
 		return err == nil
 	}
 	switch o := ref.Object().(type) {
@@ -110,7 +134,7 @@ func (t *deferredTable) sampleAdded(member []byte, score float64) {
 	}
 }
 
-// memberEffect describes an effect that treats each of its members independently.
+// memberEffect describes an effect that removes a range, or treats each of its members independently.
 type memberEffect struct {
 	typ           keyspace.Type
 	width         int // arguments for each member; 0: it removes a range
@@ -124,6 +148,7 @@ var memberEffects = map[string]memberEffect{
 	"srem":             {typ: keyspace.TypeSet, width: 1, removes: true},
 	"zadd":             {typ: keyspace.TypeZSet, width: 2, adds: true},
 	"zrem":             {typ: keyspace.TypeZSet, width: 1, removes: true},
+	"zremrangebyrank":  {typ: keyspace.TypeZSet, removes: true},
 	"zremrangebyscore": {typ: keyspace.TypeZSet, removes: true},
 	"zremrangebylex":   {typ: keyspace.TypeZSet, removes: true}, // is logged only if all scores are equal
 	"hset":             {typ: keyspace.TypeHash, width: 2, adds: true},
@@ -178,21 +203,36 @@ func (e memberEffect) member(args [][]byte) (name []byte, score float64, ok bool
 // apply defers an effect, and deletes the key if no member is left. Error: errNeedsWhole.
 func (t *deferredTable) apply(name string, key logslice.Key, args [][]byte) (err error) {
 	e, known := memberEffects[name]
+	changes := 1 // that a removal adds to the log
 	switch {
-	case !known || e.typ != t.typ:
+	case !known || e.typ != t.typ, name == "zremrangebylex" && t.byRank:
 		return errNeedsWhole
+	case name == "zremrangebyrank":
+		err = t.removeRanks(args)
 	case e.width == 0:
+		t.byLex = t.byLex || name == "zremrangebylex"
 		err = t.removeRange(args)
 	default:
-		err = t.changeMembers(e, args)
+		changes, err = len(args[2:]), t.changeMembers(e, args)
+		t.least = max(t.least-changes*oneIf(e.removes), 0)
 	}
-	if t.changed = true; err != nil || !e.removes || t.sampled().Len() > 0 {
+	if t.changed = true; err != nil || !e.removes || t.sampled().Len() > 0 && (!t.byRank || t.least > 0) {
 		return err
 	}
-	if err = t.settle(); t.members == 0 {
+	if err = t.settle(changes); t.members == 0 {
 		t.d.ks.DB(key.DB).Delete(key.Name)
 	}
 	return err
+}
+
+func (t *deferredTable) removeRanks(args [][]byte) error {
+	ranks, ok := parseRankRange(args[2:])
+	if !ok || t.byLex {
+		return errNeedsWhole
+	}
+	_, removed := ranks.among(t.least) // a larger set never has fewer left
+	t.byRank, t.least = true, t.least-removed
+	return t.d.write(t.log, 0, true, args[0], nil, args[2], args[3])
 }
 
 func (t *deferredTable) removeRange(args [][]byte) error {
@@ -223,55 +263,107 @@ func (t *deferredTable) assume(member []byte) error {
 	return t.d.write(t.log, hashOf(member), false, member)
 }
 
-// build applies changes to a key. It calls grown whenever the key has grown by a piece.
-func (t *deferredTable) build(changes *effects, ks *keyspace.Keyspace, key logslice.Key, grown func() error) error {
-	db, replayer := ks.DB(key.DB), command.NewReplayer(t.d.m.o.Table, ks, nil)
+// buildTable applies changes to a key, unless they name their own. It calls grown after each piece of growth.
+func (d *deferrer) buildTable(changes *effects, ks *keyspace.Keyspace, key logslice.Key, grown func() error) error {
+	db, replayer := ks.DB(key.DB), command.NewReplayer(d.m.o.Table, ks, nil)
 	before := db.MemoryUsed()
 	var args [][]byte
 	return changes.drain(func(r record) error {
-		t.d.m.work += int64(len(r))
+		d.m.work += int64(len(r))
 		if _, _, args = r.decode(args); len(args) == 1 {
 			if ref, found := db.Lookup(key.Name); !found || !ref.Set().Contains(args[0]) {
 				return errWrongAssumption
 			}
 			return nil
 		}
-		args[1] = key.Name
-		if err := replayer.Apply([]wal.Effect{{DB: key.DB, Args: args}}); err != nil {
-			// Not an ErrBadEffect, which would blame the log, and which a repair would skip with the value half built.
-			return errors.New("a change of a large value cannot be applied to one of its parts")
+		if len(args[1]) == 0 {
+			args[1] = key.Name
 		}
-		if db.MemoryUsed() < before+int64(t.d.Piece) {
+		if err := replayer.Apply([]wal.Effect{{DB: key.DB, Args: args}}); err != nil {
+			return errBadPart
+		}
+		if db.MemoryUsed() < before+int64(d.Piece) {
 			return nil
 		}
-		t.d.Tick()
+		d.Tick()
 		err := grown()
 		before = db.MemoryUsed()
 		return err
 	})
 }
 
-func (t *deferredTable) reserving(what string) func() error {
-	return func() error { return t.d.Reserve(2*int64(t.d.Piece), what) }
+func (d *deferrer) reserving(what string) func() error {
+	return func() error { return d.Reserve(2*int64(d.Piece), what) }
 }
 
 func (t *deferredTable) restore(ks *keyspace.Keyspace, key logslice.Key, what string) error {
-	return t.build(t.log, ks, key, t.reserving(what))
+	if t.byRank { // buildTable would not notice that the key was deleted on the way
+		if err := t.confirm(); err != nil {
+			return err
+		}
+	}
+	return t.d.buildTable(t.log, ks, key, t.d.reserving(what))
 }
 
-// settle replaces the log with one that adds each member once, and draws a new sample.
-func (t *deferredTable) settle() error {
+func (t *deferredTable) confirm() error {
+	if !t.assumed && !t.byRank {
+		return nil
+	}
+	return t.settle(0)
+}
+
+func (t *deferredTable) clone() (deferredValue, error) {
+	if err := t.settle(0); err != nil {
+		return nil, err
+	}
+	c, samples := t.d.newTable(t.typ), t.d.samples.DB(0)
+	c.cut, c.members, c.least, c.expiry = t.cut, t.members, t.least, t.expiry
+	samples.CopyTo(samples, t.sample, c.sample)
+	return c, t.copyLog(c.log, nil)
+}
+
+// copyLog adds the changes of a settled value to another log, with the name of a key.
+func (t *deferredTable) copyLog(to *effects, name []byte) error {
+	return t.log.forward(t.d.m.decoding(func(r record, f wal.Effect) error {
+		t.d.m.tickAfter(int64(len(r)))
+		f.Args[1] = name
+		return t.d.write(to, r.tag(), false, f.Args...)
+	}))
+}
+
+// eachHashPart is eachPart by the members' hashes. Each part gets the global changes, and a scratch keyspace.
+func (d *deferrer) eachHashPart(log *effects, fn func(ks *keyspace.Keyspace, part *effects) error) error {
+	n := int(min(log.Size()/int64(d.Piece)+1, fanOut))
+	partsOf := func(r record) (first, last int) {
+		if r.global() {
+			return 0, n - 1
+		}
+		return scale(r.tag(), n), scale(r.tag(), n)
+	}
+	return d.eachPart(log, n, partsOf, func(_ int, part *effects) error {
+		ks := newScratch()
+		defer ks.Close()
+		return fn(ks, part)
+	})
+}
+
+// settle replaces the log with one that adds each member once, and draws a new sample. recent is the number of changes
+// that the current effect has made, which alone may have emptied the value.
+func (t *deferredTable) settle(recent int) error {
 	if !t.changed {
 		return nil
 	}
-	log := t.log
-	t.d.samples.DB(0).Delete(t.sample)
-	*t = *newDeferredTable(t.d, t.typ, t.sample)
-	n := int(min(log.Size()/int64(t.d.Piece)+1, fanOut))
-	return t.d.eachPart(log, n, func(hash uint64) int { return scale(hash, n) }, func(_ int, part *effects) error {
-		ks := newScratch()
-		defer ks.Close()
-		err := t.build(part, ks, logslice.Key{Name: t.sample}, t.reserving("a part of a large value"))
+	old := *t
+	t.dropSample()
+	*t = deferredTable{d: t.d, typ: t.typ, log: t.d.m.newEffects(), sample: t.sample, cut: math.MaxUint64, scans: t.scans}
+	if old.byRank {
+		var digits [32]byte
+		return t.d.m.replayRanks(old.log, recent, func(member []byte, score float64) error {
+			return t.put(member, score, wordZADD, nil, resp.AppendDouble(digits[:0], score), member)
+		})
+	}
+	return t.d.eachHashPart(old.log, func(ks *keyspace.Keyspace, part *effects) error {
+		err := t.d.buildTable(part, ks, logslice.Key{Name: t.sample}, t.d.reserving(largePart))
 		if ref, found := ks.DB(0).Lookup(t.sample); err == nil && found {
 			err = t.add(ref)
 		}
@@ -281,7 +373,7 @@ func (t *deferredTable) settle() error {
 
 func (t *deferredTable) pieces(key keyspace.Ref, fn func(keyspace.Piece) error) error {
 	defer t.close()
-	if err := t.settle(); err != nil {
+	if err := t.settle(0); err != nil {
 		return err
 	}
 	ks := newScratch()
@@ -297,7 +389,7 @@ func (t *deferredTable) pieces(key keyspace.Ref, fn func(keyspace.Piece) error) 
 		ks.DB(0).Delete(key.Key())
 		return err
 	}
-	if err := t.build(t.log, ks, logslice.Key{Name: key.Key()}, flush); err != nil {
+	if err := t.d.buildTable(t.log, ks, logslice.Key{Name: key.Key()}, flush); err != nil {
 		return err
 	}
 	return flush()

@@ -29,9 +29,11 @@
 //   - Hashes, sets, sorted sets and strings are accessed at random, so paging would cost a disk access for each element.
 //     Their effects are deferred instead: spooled, partitioned by member or offset, and replayed one part at a time.
 //     They are decoded, digested and encoded in pieces (keyspace.Piece).
+//   - COPY, BITOP, unions, intersections and differences compute a deferred result from one part of their sources at a time.
+//   - A sorted set with removals by rank cannot be partitioned. Its log is sorted on disk, and replayed on a bitmap.
 //
 // A value then takes a few pieces and a few percent of its size. What remains whole is one element, a JSON document, a
-// stream's consumer groups, and a value on which an effect cannot be deferred, such as ZUNIONSTORE. The merge asks for
+// stream's consumer groups, and a value on which an effect cannot be deferred, such as GEOSEARCHSTORE. The merge asks for
 // that memory first, and fails with [ErrNoRoom] rather than take more.
 //
 // # Verification
