@@ -20,15 +20,18 @@ import (
 const (
 	hugeKeyMiB = 192 // at scale 1
 	// hugeKeyGrowth is how many times as large that is as the key with which its CPU time is compared.
-	hugeKeyGrowth = 8
-	hugeKeyWait   = time.Hour
+	hugeKeyGrowth  = 8
+	hugeKeyChanges = 500
+	hugeKeyWait    = time.Hour
 )
 
 // hugeKind is a type, and the command that adds an element to it. # is the element's number, and $ has 100 bytes.
-type hugeKind struct{ name, add string }
+// change, unless empty, is then repeated hugeKeyChanges times for each MiB, with a different # each time.
+type hugeKind struct{ name, add, change string }
 
 var hugeKinds = []hugeKind{
-	{"stream", "XADD k * f $"}, {"list", "RPUSH k $"}, {"hash", "HSET k # $"}, {"set", "SADD k $"}, {"sorted set", "ZADD k # $"}, {"string", "APPEND k $"},
+	{"stream", "XADD k * f $", ""}, {"list", "RPUSH k $", ""}, {"hash", "HSET k # $", ""}, {"set", "SADD k $", ""}, {"sorted set", "ZADD k # $", ""}, {"string", "APPEND k $", ""},
+	{"leaderboard", "ZADD k # $", "ZREMRANGEBYRANK k 0 0"}, {"bitmap", "APPEND k $", "BITFIELD k INCRBY u13 #0007 1"},
 }
 
 // runHugeKey measures verification and repair on nodes that one key fills. It fails if they exceed the sizing rule.
@@ -102,7 +105,7 @@ func startHugeKeyShard(tb testenv.TB, bin string, size float64) *hugeKeyShard {
 }
 
 func (s *hugeKeyShard) measure(ctx context.Context, kind hugeKind, mib float64) (verify, repair hugeKeyCost, err error) {
-	if err := errors.Join(s.fill(ctx, kind, mib/2), s.redoubt(ctx, "snapshot", "create"), s.fill(ctx, kind, mib)); err != nil {
+	if err := errors.Join(s.fill(ctx, kind, mib/2), s.redoubt(ctx, "snapshot", "create"), s.fill(ctx, kind, mib), s.change(ctx, kind, mib)); err != nil {
 		return verify, repair, err
 	}
 	s.awaitReplica(0)
@@ -136,6 +139,15 @@ func (s *hugeKeyShard) fill(ctx context.Context, kind hugeKind, mib float64) err
 			return err
 		}
 	}
+}
+
+func (s *hugeKeyShard) change(ctx context.Context, kind hugeKind, mib float64) error {
+	if kind.change == "" {
+		return nil
+	}
+	return pour(ctx, s.nodes[0].addr, int(hugeKeyChanges*mib), func(i int) (string, [][]byte) {
+		return splitCommand([]byte(strings.Replace(kind.change, "#", strconv.Itoa(i+1), 1)))
+	})
 }
 
 func (s *hugeKeyShard) redoubt(ctx context.Context, args ...string) error {
