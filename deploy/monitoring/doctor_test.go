@@ -58,7 +58,7 @@ func TestDoctorFindsABadSetup(t *testing.T) {
 	_, err := s.etcd.Client(t).Put(t.Context(), "/registry/pods", "")
 	must(t, err)
 	s.says(3, s.doctor("--strict", "--head-limit=1GiB", "--lease-ttl=1s"), "warning +nodes .*has no shard", "unchecked +store +conditional", "Cluster shop: 0 problems",
-		"warning +etcd .*keys of other programs", "warning +etcd .*gigabytes", "warning +etcd .*four times", "warning +etcd .*leases of 2s", "warning +etcd .*cannot lose")
+		"warning +etcd .*keys of other programs", "warning +etcd .*gigabytes", "warning +etcd .*four times", "warning +etcd .*leases of 2s", "warning +etcd .*1 of 3 voters")
 	var report struct {
 		OK       bool
 		Findings []struct{ Level, Area, Text, Do string }

@@ -133,7 +133,9 @@ func TestFaultsAreSeen(t *testing.T) {
 	t.Log("all is well")
 	s.says(0, s.doctor("--etcd-data-dir", devDir), "ok +etcd .*quota", "ok +etcd .*safe settings", "ok +store .*conditional", "ok +nodes", "ok +log .*chain holds",
 		"ok +snapshots", "ok +limits +b", `\w+ +disks .*p99 during`, `\w+ +disks .*for etcd`, "ok +clocks +4 read", "ok +certificates .*rediss:", "ok +certificates .*https:", "ok +certificates +--tls-cert-file")
-	s.says(0, s.doctor("--pass=wrong", "--max-snapshot-age=1ns"), "unchecked +limits .*WRONGPASS", "warning +snapshots")
+	s.says(0, s.doctor("--pass=wrong", "--max-snapshot-age=1ns"), "ok +limits +a", "warning +snapshots")
+	status := []string{"status", "--config", s.config}
+	s.says(0, status, "Health: ok")
 	s.says(0, []string{"doctor", "--dir", devDir}, "ok +etcd .*members answer", `\w+ +disks .*p99 during`, "ok +log")
 	prom.await(`count(redoubt:role{cluster="shop"} >= 0) == 2`)
 	write(t, db, 1000)
@@ -146,7 +148,8 @@ func TestFaultsAreSeen(t *testing.T) {
 	if err := db.Set(ctx, "more", "data", 0).Err(); !redis.HasErrorPrefix(err, "OOM") {
 		t.Fatal(err)
 	}
-	s.says(3, s.doctor(), "problem +limits +a .*refuses writes")
+	s.says(3, s.doctor(), "problem +limits +shard 0 .*rejects writes")
+	s.says(0, status, "critical +MemorySpace", " +-> Raise maxmemory on all nodes")
 	prom.fires("WritesRefused", "MemoryFilling")
 
 	t.Log("the primary stops")
@@ -198,7 +201,9 @@ func TestFaultsAreSeen(t *testing.T) {
 		write(t, next, 100<<10)
 	}
 	must(t, s.etcd.RaiseNoSpace(ctx))
-	s.says(3, s.doctor(), "problem +store +s3:", "problem +store +b ", "warning +limits .*head", "unchecked +log", "problem +etcd .*full")
+	s.says(3, s.doctor(), "problem +store +s3:", "problem +store +b ", "warning +limits .*head", "unchecked +log", "problem +etcd .*reached its quota")
+	// A full etcd registers no observer, so doctor needs the login.
+	s.says(3, s.doctor("--pass=wrong"), "unchecked +limits .*WRONGPASS")
 	prom.fires("ObjectStorageAway", "HeadFilling", "EtcdFull")
 
 	t.Log("etcd is away, then the last node")

@@ -16,6 +16,7 @@ import (
 	"github.com/redoubtdb/redoubt/internal/app/admin"
 	"github.com/redoubtdb/redoubt/internal/app/doctor"
 	"github.com/redoubtdb/redoubt/internal/storage/clusterlog"
+	"github.com/redoubtdb/redoubt/internal/telemetry/condition"
 	"github.com/redoubtdb/redoubt/s3segments"
 )
 
@@ -55,15 +56,15 @@ func TestDoctorExamines(t *testing.T) {
 		want   []doctor.Finding
 	}{
 		"healthy": {healthy, []doctor.Finding{
-			{Level: doctor.OK, Area: doctor.AreaEtcd, Text: "1 of 1 members"}, {Level: doctor.OK, Area: doctor.AreaStore, Text: "conditional writes"},
-			{Level: doctor.Warning, Area: doctor.AreaNodes, Text: "no replica"}, {Level: doctor.OK, Area: doctor.AreaLog, Text: "entries read: 1"},
-			{Level: doctor.OK, Area: doctor.AreaSnapshots, Text: "no snapshot yet"}, {Level: doctor.OK, Area: doctor.AreaClocks, Text: "3 read"},
+			{Level: doctor.OK, Area: condition.AreaEtcd, Text: "1 of 1 members"}, {Level: doctor.OK, Area: condition.AreaStore, Text: "conditional writes"},
+			{Level: doctor.Warning, Area: condition.AreaNodes, Text: "no replica"}, {Level: doctor.OK, Area: condition.AreaLog, Text: "entries read: 1"},
+			{Level: doctor.OK, Area: condition.AreaSnapshots, Text: "no snapshot yet"}, {Level: doctor.OK, Area: condition.AreaClocks, Text: "3 read"},
 		}},
 		"without etcd": {noEtcd, []doctor.Finding{
-			{Level: doctor.Problem, Area: doctor.AreaEtcd, Text: "bad certificate"}, {Level: doctor.OK, Area: doctor.AreaStore, Text: "conditional writes"}, {Level: doctor.Unchecked, Area: doctor.AreaNodes},
+			{Level: doctor.Problem, Area: condition.AreaEtcd, Text: "bad certificate"}, {Level: doctor.OK, Area: condition.AreaStore, Text: "conditional writes"}, {Level: doctor.Unchecked, Area: condition.AreaNodes},
 		}},
 		"without object storage": {noStore, []doctor.Finding{
-			{Level: doctor.OK, Area: doctor.AreaEtcd, Text: "1 of 1 members"}, {Level: doctor.Problem, Area: doctor.AreaStore, Text: "bad URL"}, {Level: doctor.Unchecked, Area: doctor.AreaLog},
+			{Level: doctor.OK, Area: condition.AreaEtcd, Text: "1 of 1 members"}, {Level: doctor.Problem, Area: condition.AreaStore, Text: "bad URL"}, {Level: doctor.Unchecked, Area: condition.AreaLog},
 		}},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -4,6 +4,9 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+
+	"github.com/redoubtdb/redoubt/internal/app/health"
+	"github.com/redoubtdb/redoubt/internal/telemetry/condition"
 )
 
 func TestUnusableDirectoryIsNotHealthy(t *testing.T) {
@@ -11,9 +14,9 @@ func TestUnusableDirectoryIsNotHealthy(t *testing.T) {
 	if err := os.WriteFile(file, nil, 0o700); err != nil {
 		t.Fatal(err)
 	}
-	var e examination
+	e := newExamination(Target{}, Options{})
 	e.examineDisk(file, "snapshots", 0)
-	if f := e.report; len(f) != 1 || f[0].Level != Warning {
+	if f := reportOf(health.Explain(health.Facts{Examination: e.shared})); f[0].Code != condition.DiskSpace || f[0].Level != Warning {
 		t.Errorf("got %+v", f)
 	}
 }

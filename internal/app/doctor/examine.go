@@ -1,6 +1,7 @@
 package doctor
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -11,10 +12,12 @@ import (
 
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/app/admin"
+	"github.com/redoubtdb/redoubt/internal/app/health"
 	"github.com/redoubtdb/redoubt/internal/base/diskspace"
 	"github.com/redoubtdb/redoubt/internal/crypto/tlsfiles"
 	"github.com/redoubtdb/redoubt/internal/etcd/etcdset"
 	"github.com/redoubtdb/redoubt/internal/storage/clusterlog"
+	"github.com/redoubtdb/redoubt/internal/telemetry/condition"
 )
 
 // componentTimeout is how long Examine waits for one component before it continues without it.
@@ -67,51 +70,69 @@ type Options struct {
 type CertificateFile struct {
 	Setting     string // names it in findings, such as "--etcd-ca"
 	Path        string // if empty, nothing is checked
-	Authorities bool   // see Certificate
+	Authorities bool   // see health.Certificate
 }
 
 // Examine checks a deployment and returns its findings, sorted by area. A component that fails
 // is a finding; the only error is that of ctx. It changes no data: its only writes are etcd leases
-// without keys, conditional puts that object storage is expected to reject, and in a sharded cluster
+// without keys, conditional puts that object storage is expected to reject, and
 // a temporary registration as an observer.
 func Examine(ctx context.Context, t Target, o Options) (Report, error) {
-	e := &examination{Options: o, target: t, headLimits: map[string]int64{}}
-	e.run(ctx)
-	if err := ctx.Err(); err != nil {
-		return nil, err
+	e := newExamination(t, o)
+	e.step("checking etcd")
+	etcd := e.lookAtMainEtcd(ctx)
+	e.examineStore(ctx)
+	var facts health.Facts
+	if etcd.Err == nil {
+		facts = health.Manager(ctx, t.Etcd, t.Name)
+		etcd.Err = e.examineCluster(ctx, t.Cluster, facts.Cluster(t.Name))
 	}
-	return e.report.Sorted(), nil
+	report, err := e.finish(ctx, facts, etcd)
+	for i := range report {
+		report[i].Cluster = ""
+	}
+	return report, err
 }
 
 // examination is the state of one Examine.
 type examination struct {
 	Options
-	target  Target // its StoreErr is also set if the store is unavailable
-	report  Report
-	clocks  Clocks
-	dataset int64 // bytes of the largest node
+	target   Target // its StoreErr is also set if the store is unavailable
+	shared   *health.Examination
+	found    *health.Examination // that of the current cluster, or else shared
+	observed time.Time           // when the nodes' reports were read
+	dataset  int64               // bytes of the largest node
 	// headLimits are summed over the examined shards, by the name of their etcd.
 	headLimits map[string]int64
 }
 
-func (e *examination) run(ctx context.Context) {
-	e.step("checking etcd")
-	etcd := e.lookAtMainEtcd(ctx)
-	e.examineStore(ctx)
-	if etcd.Err == nil {
-		etcd.Err = e.examineShards(ctx)
-	}
-	etcd.HeadLimit = e.headLimits[etcdset.Main]
-	etcd.Judge(&e.report)
-	e.examineAdditionalEtcds(ctx)
-	if etcd.Err != nil {
-		e.report.Add(Unchecked, AreaNodes, "nodes, limits, log and snapshots", "Run doctor again when etcd is available.")
-	}
-	e.examineThisMachine(etcd)
+func newExamination(t Target, o Options) *examination {
+	shared := new(health.Examination)
+	return &examination{Options: o, target: t, shared: shared, found: shared, headLimits: map[string]int64{}}
 }
 
-func (e *examination) examineThisMachine(etcd Etcd) {
-	e.clocks.Judge(&e.report)
+// finish examines what depends on the size of all clusters, and returns the report.
+func (e *examination) finish(ctx context.Context, facts health.Facts, etcd health.Etcd) (Report, error) {
+	if err := ctx.Err(); err != nil {
+		return nil, err
+	}
+	if etcd.Err != nil {
+		e.skip(condition.AreaNodes, "nodes, limits, log and snapshots", "Run doctor again when etcd is available.")
+	}
+	etcd.HeadLimit = e.headLimits[etcdset.Main]
+	e.shared.Etcds = append(e.shared.Etcds, etcd)
+	e.examineThisMachine(etcd)
+	// Reading the logs can take minutes, which must not count towards the age of a report.
+	facts.Now, facts.Examination = cmp.Or(facts.Now, e.observed, time.Now()), e.shared
+	return reportOf(health.Explain(facts)), nil
+}
+
+// skip notes what could not be examined.
+func (e *examination) skip(area condition.Area, what, do string) {
+	e.found.Gaps = append(e.found.Gaps, health.Gap{Area: area, What: what, Do: do})
+}
+
+func (e *examination) examineThisMachine(etcd health.Etcd) {
 	e.examineCertificateFiles()
 
 	const etcdLogFiles = 1 << 30                                      // in addition to its database
@@ -133,14 +154,14 @@ func (e *examination) examineDisk(path, purpose string, need int64) {
 	if path == "" {
 		return
 	}
-	// A lack of permission says nothing, because the directory may belong to another user's service.
-	if why := diskspace.Writable(path); errors.Is(why, unix.ENOTDIR) || errors.Is(why, unix.EROFS) {
-		e.report.Add(Warning, AreaDisks, fmt.Sprintf("%s, for %s: %v", path, purpose, why), "Make it a writable directory.")
-		return
-	}
 	var fs unix.Statfs_t
 	err := unix.Statfs(path, &fs)
-	Disk{Path: path, For: purpose, Err: err, Free: int64(fs.Bavail) * int64(fs.Bsize), Need: need}.Judge(&e.report)
+	d := health.Directory{Path: path, For: purpose, Err: err, Free: int64(fs.Bavail) * int64(fs.Bsize), Need: need}
+	// A lack of permission says nothing, because the directory may belong to another user's service.
+	if why := diskspace.Writable(path); errors.Is(why, unix.ENOTDIR) || errors.Is(why, unix.EROFS) {
+		d.Unusable = why
+	}
+	e.shared.Directories = append(e.shared.Directories, d)
 }
 
 // briefly bounds the wait for one component.

@@ -10,22 +10,22 @@ import (
 	"net/url"
 	"os"
 	"sync"
-	"time"
 
+	"github.com/redoubtdb/redoubt/internal/app/health"
 	"github.com/redoubtdb/redoubt/internal/base/textfile"
 )
 
 func (e *examination) examineCertificateFiles() {
 	for _, f := range e.CertificateFiles {
 		if f.Path != "" {
-			c := Certificate{Of: f.Setting + " " + f.Path, Authorities: f.Authorities}
+			c := health.Certificate{Of: f.Setting + " " + f.Path, Authorities: f.Authorities}
 			c.All, c.Err = datesInFile(f.Path)
-			c.Judge(&e.report, time.Now())
+			e.found.Certificates = append(e.found.Certificates, c)
 		}
 	}
 }
 
-func datesInFile(path string) (all []Validity, err error) {
+func datesInFile(path string) (all []health.Validity, err error) {
 	text, err := os.ReadFile(path)
 	if err != nil {
 		return nil, err
@@ -33,7 +33,7 @@ func datesInFile(path string) (all []Validity, err error) {
 	text, _ = textfile.Decode(text) // what is no text holds no certificate
 	for block, rest := pem.Decode(text); block != nil; block, rest = pem.Decode(rest) {
 		if c, err := x509.ParseCertificate(block.Bytes); err == nil { // the key may be in the same file
-			all = append(all, Validity{From: c.NotBefore, Until: c.NotAfter})
+			all = append(all, health.Validity{From: c.NotBefore, Until: c.NotAfter})
 		}
 	}
 	return all, nil
@@ -43,7 +43,7 @@ func datesInFile(path string) (all []Validity, err error) {
 func (e *examination) examineServers(ctx context.Context, urls ...string) {
 	ctx, cancel := briefly(ctx)
 	defer cancel()
-	shown := make([]Certificate, len(urls))
+	shown := make([]health.Certificate, len(urls))
 	var all sync.WaitGroup
 	for i, raw := range urls {
 		if u, err := url.Parse(raw); err == nil && (u.Scheme == "https" || u.Scheme == "rediss") {
@@ -55,17 +55,17 @@ func (e *examination) examineServers(ctx context.Context, urls ...string) {
 	all.Wait()
 	for _, c := range shown {
 		if c.Of != "" {
-			c.Judge(&e.report, time.Now())
+			e.found.Certificates = append(e.found.Certificates, c)
 		}
 	}
 }
 
 // datesShown trusts nothing and sends nothing: it has to see an expired certificate, too, and
 // that of a server which refuses clients without one.
-func datesShown(ctx context.Context, addr string) (all []Validity, err error) {
+func datesShown(ctx context.Context, addr string) (all []health.Validity, err error) {
 	d := tls.Dialer{Config: &tls.Config{InsecureSkipVerify: true, VerifyConnection: func(s tls.ConnectionState) error {
 		for _, c := range s.PeerCertificates {
-			all = append(all, Validity{From: c.NotBefore, Until: c.NotAfter})
+			all = append(all, health.Validity{From: c.NotBefore, Until: c.NotAfter})
 		}
 		return nil
 	}}}

@@ -18,6 +18,7 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/redoubtdb/redoubt/internal/app/health"
 	"github.com/redoubtdb/redoubt/internal/etcd/etcdhash"
 	"github.com/redoubtdb/redoubt/internal/etcd/etcdset"
 )
@@ -42,9 +43,9 @@ type etcdTarget struct {
 	shard  int // any that it holds
 }
 
-func (e *examination) lookAtMainEtcd(ctx context.Context) Etcd {
+func (e *examination) lookAtMainEtcd(ctx context.Context) health.Etcd {
 	t := &e.target
-	facts := e.lookAtEtcd(ctx, etcdTarget{client: t.Etcd, urls: t.EtcdURLs}, Etcd{Err: t.EtcdErr, Embedded: e.DevDir != "", OfServers: t.Servers != nil})
+	facts := e.lookAtEtcd(ctx, etcdTarget{client: t.Etcd, urls: t.EtcdURLs}, health.Etcd{Err: t.EtcdErr, Embedded: e.DevDir != "", OfServers: t.Servers != nil})
 	if facts.Err != nil && t.EtcdErr == nil && t.EtcdHint != nil {
 		facts.Err = fmt.Errorf("%w%s", facts.Err, t.EtcdHint(ctx))
 	}
@@ -64,17 +65,17 @@ func (e *examination) examineAdditionalEtcds(ctx context.Context) {
 		}
 		ctx, cancel := context.WithTimeoutCause(ctx, patience, fmt.Errorf("no answer within %v", patience))
 		client, err := etcdset.Client(ctx, e.target.Etcd, etcd.Name)
-		facts := e.lookAtEtcd(ctx, etcdTarget{client, etcd.Endpoints, etcd.AnyShard()}, Etcd{Err: err, Additional: &etcd, HeadLimit: e.headLimits[etcd.Name]})
+		facts := e.lookAtEtcd(ctx, etcdTarget{client, etcd.Endpoints, etcd.AnyShard()}, health.Etcd{Err: err, Additional: &etcd, HeadLimit: e.headLimits[etcd.Name]})
 		cancel()
 		if etcd.Error != "" {
 			facts.Err = errors.New(etcd.Error)
 		}
-		facts.Judge(&e.report)
+		e.found.Etcds = append(e.found.Etcds, facts)
 	}
 }
 
 // lookAtEtcd completes facts. If they have an error already, it checks only the members' certificates.
-func (e *examination) lookAtEtcd(ctx context.Context, t etcdTarget, facts Etcd) Etcd {
+func (e *examination) lookAtEtcd(ctx context.Context, t etcdTarget, facts health.Etcd) health.Etcd {
 	if facts.Lease = e.LeaseTTL; e.target.PlainEtcd != nil {
 		facts.Plain = e.target.PlainEtcd(t.urls)
 	}
@@ -82,7 +83,7 @@ func (e *examination) lookAtEtcd(ctx context.Context, t etcdTarget, facts Etcd) 
 		e.examineServers(ctx, t.urls...)
 		return facts
 	}
-	members, clocks := make([]Member, len(t.urls)), make(Clocks, len(t.urls))
+	members, clocks := make([]health.Member, len(t.urls)), make(health.Clocks, len(t.urls))
 	var all sync.WaitGroup
 	for i, url := range t.urls {
 		all.Go(func() { members[i], clocks[i] = e.lookAtMember(ctx, t.client, url) })
@@ -94,12 +95,12 @@ func (e *examination) lookAtEtcd(ctx context.Context, t etcdTarget, facts Etcd) 
 		e.measureDisks(ctx, t.client, members)
 		facts.Hashes = compareMembers(ctx, t.client, members)
 	}
-	facts.Members, e.clocks = members, append(e.clocks, clocks...)
+	facts.Members, e.shared.Clocks = members, append(e.shared.Clocks, clocks...)
 	return facts
 }
 
 // compareMembers compares the data of the members that answer.
-func compareMembers(ctx context.Context, etcd *clientv3.Client, members []Member) error {
+func compareMembers(ctx context.Context, etcd *clientv3.Client, members []health.Member) error {
 	ctx, cancel := briefly(ctx)
 	defer cancel()
 	var urls []string
@@ -112,7 +113,7 @@ func compareMembers(ctx context.Context, etcd *clientv3.Client, members []Member
 }
 
 // askQuorum fills in what holds for etcd as a whole.
-func (e *examination) askQuorum(ctx context.Context, t etcdTarget, facts *Etcd) error {
+func (e *examination) askQuorum(ctx context.Context, t etcdTarget, facts *health.Etcd) error {
 	ctx, cancel := briefly(ctx)
 	defer cancel()
 	fence := e.target.Shard(t.shard).Fence
@@ -137,15 +138,15 @@ func (e *examination) askQuorum(ctx context.Context, t etcdTarget, facts *Etcd) 
 	return nil
 }
 
-func (e *examination) lookAtMember(ctx context.Context, etcd *clientv3.Client, url string) (Member, Clock) {
+func (e *examination) lookAtMember(ctx context.Context, etcd *clientv3.Client, url string) (health.Member, health.Clock) {
 	ctx, cancel := briefly(ctx)
 	defer cancel()
-	m := Member{URL: url}
+	m := health.Member{URL: url}
 	if st, err := etcd.Status(ctx, url); err == nil {
 		m.Cluster, m.Version, m.Alarms = st.Header.ClusterId, st.Version, st.Errors
 	} else if !errors.Is(err, rpctypes.ErrPermissionDenied) { // which is an answer
 		m.Err = cmp.Or(context.Cause(ctx), err)
-		return m, Clock{}
+		return m, health.Clock{}
 	}
 	page, clock := e.etcdPage(ctx, url, "/debug/vars")
 	var vars struct{ Cmdline []string }
@@ -156,7 +157,7 @@ func (e *examination) lookAtMember(ctx context.Context, etcd *clientv3.Client, u
 }
 
 // measureDisks fills in the current sync latency of the members that answer.
-func (e *examination) measureDisks(ctx context.Context, etcd *clientv3.Client, members []Member) {
+func (e *examination) measureDisks(ctx context.Context, etcd *clientv3.Client, members []health.Member) {
 	before := e.readMetrics(ctx, members)
 	causeSyncs(ctx, etcd)
 	for i, after := range e.readMetrics(ctx, members) {
@@ -164,7 +165,7 @@ func (e *examination) measureDisks(ctx context.Context, etcd *clientv3.Client, m
 	}
 }
 
-func (e *examination) readMetrics(ctx context.Context, members []Member) []string {
+func (e *examination) readMetrics(ctx context.Context, members []health.Member) []string {
 	ctx, cancel := briefly(ctx)
 	defer cancel()
 	pages := make([]string, len(members))
@@ -197,8 +198,8 @@ func causeSyncs(ctx context.Context, etcd *clientv3.Client) {
 }
 
 // etcdPage is what a member serves over HTTP on its port for clients; nothing if it does not.
-func (e *examination) etcdPage(ctx context.Context, url, path string) ([]byte, Clock) {
-	clock := Clock{Of: url, Asked: time.Now(), Step: time.Second}
+func (e *examination) etcdPage(ctx context.Context, url, path string) ([]byte, health.Clock) {
+	clock := health.Clock{Of: url, Asked: time.Now(), Step: time.Second}
 	if t := e.target; t.Servers != nil && slices.Contains(t.EtcdURLs, url) { // such a member serves no HTTP there
 		page, said := t.Servers.MemberMetrics(ctx, url)
 		clock.Answered, clock.Said = time.Now(), said

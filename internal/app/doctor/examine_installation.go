@@ -2,14 +2,13 @@ package doctor
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"time"
 
-	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/app/admin"
-	"github.com/redoubtdb/redoubt/internal/etcd/etcdset"
-	"github.com/redoubtdb/redoubt/node/observer"
+	"github.com/redoubtdb/redoubt/internal/app/health"
+	"github.com/redoubtdb/redoubt/internal/telemetry/condition"
+	"github.com/redoubtdb/redoubt/s3segments"
 )
 
 // Servers are the machines of `redoubt server`. The methods are called concurrently.
@@ -21,71 +20,35 @@ type Servers interface {
 }
 
 // ExamineInstallation is Examine for any number of clusters in t's etcd and bucket. It checks what they share once.
-// t.Servers must be set, and t.Cluster need not exist.
-func ExamineInstallation(ctx context.Context, t Target, clusters []admin.Cluster, o Options) (Report, error) {
-	e := &examination{Options: o, target: t, headLimits: map[string]int64{}}
+// t.Servers must be set, and t.Cluster need not exist. facts are the installation's, which it completes.
+func ExamineInstallation(ctx context.Context, t Target, facts health.Facts, clusters []admin.Cluster, o Options) (Report, error) {
+	e := newExamination(t, o)
 	e.step("checking etcd")
 	etcd := e.lookAtMainEtcd(ctx)
-	e.examineStore(ctx)
-	if etcd.Err != nil {
+	if e.examineStore(ctx); etcd.Err != nil {
 		clusters = nil
-		e.report.Add(Unchecked, AreaNodes, "nodes, limits, log and snapshots", "Run doctor again when etcd is available.")
 	}
-	for _, c := range clusters {
-		before := len(e.report)
-		if e.target.Cluster = c; c.Name != t.Name && e.target.StoreErr == nil {
-			e.examineRules(ctx)
-		}
-		if err := e.examineShards(ctx); err != nil {
-			e.report.Add(Unchecked, AreaNodes, "nodes, limits, log and snapshots: "+err.Error(), "Run doctor again when etcd is available.")
-		}
-		e.examineAdditionalEtcds(ctx)
-		for i := before; i < len(e.report); i++ {
-			e.report[i].Cluster = c.Name
-		}
-	}
-	etcd.HeadLimit = e.headLimits[etcdset.Main]
-	etcd.Judge(&e.report)
-	e.examineThisMachine(etcd)
-	return e.report, ctx.Err()
-}
-
-// examineRules finds lifecycle rules that cover only the current cluster.
-func (e *examination) examineRules(ctx context.Context) {
-	ctx, cancel := briefly(ctx)
-	defer cancel()
-	s := Store{URL: e.target.Store.URL("")}
-	s.Rules, s.RulesErr = e.target.Store.HarmfulRules(ctx)
-	s.checkRules(&e.report)
-}
-
-// askVitals gives each node either an error, or its clock and the fields of INFO that the checks read. It needs no login.
-func (e *examination) askVitals(ctx context.Context, nodes []Node, clocks Clocks) {
-	var registered []etcdfence.NodeInfo
-	for _, n := range nodes {
-		registered = append(registered, n.NodeInfo)
-	}
-	o, asked := observer.New(e.target.Shard(0).Fence), time.Now()
-	defer o.Close()
-	for i, a := range o.Vitals(ctx, registered) {
-		n, v := &nodes[i], a.Vitals
-		if n.Err = a.Err; a.Err == nil && v == nil {
-			n.Err = errors.New("it runs an earlier version, which reports them only after a login")
-		}
-		if n.Err != nil {
+	for _, cluster := range clusters {
+		c := facts.Cluster(cluster.Name)
+		if cluster.Name != t.Name && !c.ShouldServe() {
+			e.skip(condition.AreaNodes, fmt.Sprintf("cluster %s is being created or deleted", cluster.Name), "Run doctor again when that has finished.")
 			continue
 		}
-		clocks[i] = Clock{Of: "node " + n.ID, Asked: asked, Answered: time.Now(), Said: v.Time}
-		n.Info = map[string]string{"maxmemory_policy": v.Policy, "snapshots_by": "control plane"}
-		for field, value := range map[string]int64{
-			"used_memory_dataset": v.DataBytes, "maxmemory": a.MaxMemory, "total_system_memory": v.SystemMemory,
-			"connected_clients": v.Clients, "maxclients": v.MaxClients,
-			"head_bytes": v.HeadBytes, "head_limit_bytes": a.HeadLimit, "replica_lag_ms": v.Lag.Milliseconds(),
-		} {
-			n.Info[field] = fmt.Sprint(value)
+		if err := e.examineCluster(ctx, cluster, c); err != nil {
+			e.skip(condition.AreaNodes, fmt.Sprintf("nodes, limits, log and snapshots of cluster %s: %v", cluster.Name, err), "Run doctor again when etcd is available.")
 		}
-		if v.StoreError != "" {
-			n.Info["object_storage"], n.Info["object_storage_error"] = "away", v.StoreError
+		if cluster.Name != t.Name && e.target.StoreErr == nil {
+			c.Examination.Stores = append(c.Examination.Stores, lookAtRules(ctx, cluster.Store))
 		}
 	}
+	return e.finish(ctx, facts, etcd)
+}
+
+// lookAtRules finds lifecycle rules that cover only one cluster.
+func lookAtRules(ctx context.Context, store *s3segments.Store) health.Store {
+	ctx, cancel := briefly(ctx)
+	defer cancel()
+	s := health.Store{URL: store.URL(""), OnlyRules: true}
+	s.Rules, s.RulesErr = store.HarmfulRules(ctx)
+	return s
 }

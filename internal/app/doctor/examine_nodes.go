@@ -4,118 +4,66 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"strconv"
 	"strings"
 	"sync"
 	"time"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
-	"github.com/redoubtdb/redoubt/internal/app/admin"
-	"github.com/redoubtdb/redoubt/internal/etcd/etcdset"
+	"github.com/redoubtdb/redoubt/internal/app/health"
+	"github.com/redoubtdb/redoubt/internal/telemetry/insight"
+	"github.com/redoubtdb/redoubt/node/observer"
 )
 
-// examineShards checks the shards whose etcd is available. An error is etcd's.
-func (e *examination) examineShards(ctx context.Context) (err error) {
-	soon, cancel := briefly(ctx)
-	defer cancel()
-	if e.target.Cluster, err = e.target.Survey(soon); err != nil {
-		return err
-	}
-	nodes, err := e.target.Nodes(soon)
-	if err != nil {
-		return err
-	}
-	layout, err := e.target.Layout(soon)
-	if err != nil {
-		return err
-	}
-	recovering := e.examineRecovery(ctx)
-	selected := layout.Select(e.Shards, nodes)
-	for _, number := range selected {
-		etcd := e.target.Etcds().Of(number)
-		if etcd.Error != "" {
-			e.report.Add(Unchecked, AreaNodes, fmt.Sprintf("nodes, limits, log and snapshots of shard %d", number), "Run doctor again when etcd "+etcd.Name+" is available.")
-			continue
-		}
-		soon, cancel := briefly(ctx)
-		st, err := e.target.Shard(number).Fence.State(soon)
-		cancel()
-		if err != nil {
-			return err
-		}
-		shard := Shard{Cluster: e.target.Name, Number: number, Nodes: e.lookAtNodes(ctx, number, nodes), AwaitsRecovery: recovering}
-		if st.Leader != nil {
-			shard.Primary = st.Leader.NodeID
-		}
-		if st.Initialized {
-			shard.Judge(&e.report)
-			e.examineMemory(ctx, number, nodes)
-		} else if !recovering {
-			e.report.Add(Warning, AreaNodes, fmt.Sprintf("etcd has no shard %d of cluster %s", number, e.target.Name), "Start its first node, or check --cluster and --etcd.")
-		}
-		var limit int64
-		for _, n := range shard.Nodes {
-			limit, e.dataset = max(limit, n.Number("head_limit_bytes")), max(e.dataset, n.Number("used_memory_dataset"))
-		}
-		e.headLimits[cmp.Or(etcd.Name, etcdset.Main)] += cmp.Or(limit, e.HeadLimit)
-		e.examineData(ctx, number, st, nodes)
-	}
-	checkDialect(&e.report, nodes)
-	if recovering { // etcd's view of the slots means nothing
-		return nil
-	}
-	e.examineScrubs(ctx)
-	return e.examineSharding(ctx, selected)
-}
-
-// examineRecovery reports whether etcd was lost or restored from a backup.
-func (e *examination) examineRecovery(ctx context.Context) bool {
-	if e.target.StoreErr != nil || e.target.Etcds().Err() != nil {
-		return false
-	}
-	e.step("comparing etcd with object storage")
-	found := e.target.NeedRecovery(ctx)
-	for _, f := range found {
-		e.report.Add(Problem, AreaEtcd, f.String(), admin.RecoveryAdvice+".")
-	}
-	return len(found) > 0
-}
-
-// lookAtNodes asks all nodes of a shard at once.
-func (e *examination) lookAtNodes(ctx context.Context, shard int, registered []etcdfence.NodeInfo) (nodes []Node) {
+// examineNodes reads the clocks and certificates of a shard's nodes. It logs in to those that have not reported to the
+// observer, which an earlier version cannot do, and which needs a write to etcd.
+func (e *examination) examineNodes(ctx context.Context, c *health.Cluster, shard int) {
 	e.step("checking the nodes of shard %d", shard)
 	var overTLS []string
-	for _, n := range registered {
+	var all sync.WaitGroup
+	clocks := make(health.Clocks, len(c.Nodes))
+	for i := range c.Nodes {
+		n := &c.Nodes[i]
 		if n.Shard != shard {
 			continue
 		}
-		if nodes = append(nodes, Node{NodeInfo: n}); n.TLSAddress != "" {
+		if n.TLSAddress != "" {
 			overTLS = append(overTLS, "rediss://"+n.TLSAddress)
 		}
-	}
-	clocks := make(Clocks, len(nodes))
-	var all sync.WaitGroup
-	if e.target.Servers != nil {
-		e.askVitals(ctx, nodes, clocks)
-	}
-	for i := range nodes {
-		if nodes[i].Info != nil {
+		if v := n.Answer.Vitals; v != nil && n.Answer.Err == nil {
+			clocks[i] = health.Clock{Of: "node " + n.ID, Asked: c.Asked, Answered: c.Answered, Said: v.Time}
 			continue
 		}
 		all.Go(func() {
-			n, asked := &nodes[i], time.Now()
-			info, err := e.askInfo(ctx, n.NodeInfo)
-			if err != nil {
-				n.Err = cmp.Or(n.Err, err)
-				return
+			asked := time.Now()
+			if info, err := e.askInfo(ctx, n.NodeInfo); err == nil {
+				n.Answer = answerOf(info)
+				clocks[i] = health.Clock{Of: "node " + n.ID, Asked: asked, Answered: time.Now(), Said: n.Answer.Vitals.Time}
+			} else if e.target.Servers == nil { // a server is not expected to have a login
+				n.Answer.Err = fmt.Errorf("%w: %w", health.ErrLogin, err)
 			}
-			n.Info, n.Err = info, nil
-			clocks[i] = Clock{Of: "node " + n.ID, Asked: asked, Answered: time.Now(), Said: time.UnixMicro(n.Number("server_time_usec"))}
 		})
 	}
 	e.examineServers(ctx, overTLS...)
 	all.Wait()
-	e.clocks = append(e.clocks, clocks...)
-	return nodes
+	e.shared.Clocks = append(e.shared.Clocks, clocks...)
+}
+
+// answerOf returns the part of a node's report that INFO has too.
+func answerOf(info map[string]string) observer.Answer {
+	number := func(field string) int64 {
+		n, _ := strconv.ParseInt(info[field], 10, 64) // some fields depend on the role
+		return n
+	}
+	v := &insight.Vitals{
+		Time: time.UnixMicro(number("server_time_usec")), Lag: time.Duration(number("replica_lag_ms")) * time.Millisecond,
+		DataBytes: number("used_memory_dataset"), SystemMemory: number("total_system_memory"), Policy: info["maxmemory_policy"],
+		Clients: number("connected_clients"), MaxClients: number("maxclients"), HeadBytes: number("head_bytes"),
+	}
+	if info["object_storage"] == "away" {
+		v.StoreError = cmp.Or(info["object_storage_error"], "its requests fail")
+	}
+	return observer.Answer{Report: insight.Report{MaxMemory: number("maxmemory"), HeadLimit: number("head_limit_bytes"), Vitals: v}}
 }
 
 // askInfo returns the fields of a node's INFO.

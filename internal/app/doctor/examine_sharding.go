@@ -3,11 +3,13 @@ package doctor
 import (
 	"context"
 
+	"github.com/redoubtdb/redoubt/internal/app/health"
 	"github.com/redoubtdb/redoubt/internal/app/reshard"
+	"github.com/redoubtdb/redoubt/internal/telemetry/condition"
 )
 
 // examineSharding checks a sharded cluster as a whole, whichever shards are selected. An error is etcd's.
-func (e *examination) examineSharding(ctx context.Context, examined []int) error {
+func (e *examination) examineSharding(ctx context.Context) error {
 	soon, cancel := briefly(ctx)
 	status, _, err := e.target.Overview(soon)
 	cancel()
@@ -24,11 +26,11 @@ func (e *examination) examineSharding(ctx context.Context, examined []int) error
 	if status.Etcds.Err() == nil { // Inspect needs all shards
 		job, err = reshard.Open(reshard.Config{Etcd: e.target.Etcd, Cluster: e.target.Name, Logger: e.target.Logger}).Inspect(ctx)
 	} else {
-		e.report.Add(Unchecked, AreaShards, "balance, and any unfinished resharding", "Run doctor again when every etcd cluster is available.")
+		e.skip(condition.AreaShards, "balance, and any unfinished resharding", "Run doctor again when every etcd cluster is available.")
 	}
 	if err != nil {
 		return err
 	}
-	Sharding{Status: status, Resharding: job, Examined: examined, OneMachine: e.DevDir != ""}.Judge(&e.report)
+	e.found.Sharding = &health.Sharding{Status: status, Resharding: job, OneMachine: e.DevDir != ""}
 	return nil
 }

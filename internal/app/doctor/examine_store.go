@@ -5,11 +5,17 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"path"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/app/admin"
+	"github.com/redoubtdb/redoubt/internal/app/health"
+	"github.com/redoubtdb/redoubt/internal/storage/damage"
 	"github.com/redoubtdb/redoubt/internal/storage/scrub"
+	"github.com/redoubtdb/redoubt/internal/telemetry/condition"
 	"github.com/redoubtdb/redoubt/s3segments"
 	"github.com/redoubtdb/redoubt/snapshot"
 )
@@ -18,22 +24,22 @@ func (e *examination) examineStore(ctx context.Context) {
 	e.step("checking object storage")
 	store := e.lookAtStore(ctx)
 	e.target.StoreErr = store.Err
-	store.Judge(&e.report)
+	e.found.Stores = append(e.found.Stores, store)
 }
 
-func (e *examination) lookAtStore(ctx context.Context) Store {
+func (e *examination) lookAtStore(ctx context.Context) health.Store {
 	e.examineServers(ctx, e.target.StoreEndpoint)
 	if e.target.StoreErr != nil {
-		return Store{URL: e.target.StoreURL, Err: e.target.StoreErr}
+		return health.Store{URL: e.target.StoreURL, Err: e.target.StoreErr}
 	}
 	store := e.target.Store
 	ctx, cancel := briefly(ctx)
 	defer cancel()
-	facts := Store{URL: store.URL("")}
-	clock := Clock{Of: "object storage", Asked: time.Now(), Step: time.Second}
+	facts := health.Store{URL: store.URL("")}
+	clock := health.Clock{Of: "object storage", Asked: time.Now(), Step: time.Second}
 	clock.Said, facts.Err = store.Clock(ctx)
 	clock.Answered = time.Now()
-	e.clocks = append(e.clocks, clock)
+	e.shared.Clocks = append(e.shared.Clocks, clock)
 	if facts.Err == nil {
 		facts.Server, facts.Err = store.Server(ctx)
 	}
@@ -48,7 +54,7 @@ func (e *examination) lookAtStore(ctx context.Context) Store {
 	if servers := e.target.Servers; servers != nil {
 		facts.Conditions = servers.CheckConditions(ctx)
 	} else if owner, err := segments.Owner(ctx); owner == nil {
-		facts.Conditions = cmp.Or(err, ErrNoOwner)
+		facts.Conditions = cmp.Or(err, health.ErrNoOwner)
 	} else {
 		facts.Conditions = segments.CheckConditions(ctx, *owner)
 	}
@@ -59,11 +65,11 @@ func (e *examination) lookAtStore(ctx context.Context) Store {
 // examineData looks at what is stored of a shard.
 func (e *examination) examineData(ctx context.Context, shard int, st etcdfence.State, nodes []etcdfence.NodeInfo) {
 	if e.target.StoreErr != nil {
-		e.report.Add(Unchecked, AreaLog, fmt.Sprintf("log and snapshots of shard %d", shard), "Run doctor again when object storage is available.")
+		e.skip(condition.AreaLog, fmt.Sprintf("log and snapshots of shard %d", shard), "Run doctor again when object storage is available.")
 		return
 	}
 	e.step("reading the log of shard %d", shard)
-	log := Log{Shard: shard, Err: e.target.Shard(shard).CheckOwner(ctx)}
+	log := health.Log{Shard: shard, Err: e.target.Shard(shard).CheckOwner(ctx)}
 	if log.Err == nil {
 		if !st.Initialized {
 			return
@@ -79,11 +85,11 @@ func (e *examination) examineData(ctx context.Context, shard int, st etcdfence.S
 	case admin.IsMissingOrDamaged(log.Err) && !errors.Is(log.Err, s3segments.ErrNotFound): // not one that was cleaned up meanwhile
 		log.Damage, log.Err = append(log.Damage, log.Err.Error()), nil
 	}
-	log.Judge(&e.report)
+	e.found.Logs = append(e.found.Logs, log)
 }
 
 // lookAtLog makes the checks of a node that starts, of a primary and of `wal verify`.
-func (e *examination) lookAtLog(ctx context.Context, shard int, sealed uint64, nodes []etcdfence.NodeInfo, log *Log) error {
+func (e *examination) lookAtLog(ctx context.Context, shard int, sealed uint64, nodes []etcdfence.NodeInfo, log *health.Log) error {
 	s := e.target.Shard(shard)
 	if err := e.target.Snapshots.CheckHistory(ctx, shard, s.Fence); err != nil {
 		return err
@@ -113,18 +119,27 @@ func (e *examination) lookAtLog(ctx context.Context, shard int, sealed uint64, n
 }
 
 func (e *examination) examineSnapshots(ctx context.Context, shard int, tail uint64) {
-	facts := Snapshot{Shard: shard, Behind: tail, MaxAge: e.MaxSnapshotAge}
+	facts := health.Snapshot{Shard: shard, Behind: tail, MaxAge: e.MaxSnapshotAge}
 	all, err := e.target.Snapshots.List(ctx)
 	if newest := admin.NewestSnapshot(all, shard); newest != nil {
 		facts.Name, facts.Age, facts.Behind = newest.Name, time.Since(newest.AsOf), tail-min(tail, newest.Seq)
 	} else if owner, ownerErr := e.target.Shard(shard).Log.Segments.Owner(ctx); owner != nil {
 		facts.Age = time.Since(owner.Time)
 	} else {
-		err = cmp.Or(err, ownerErr, ErrNoOwner)
+		err = cmp.Or(err, ownerErr, health.ErrNoOwner)
 	}
 	if err != nil {
-		e.report.Add(Unchecked, AreaSnapshots, err.Error(), "Check the snapshots with `redoubt snapshot ls`.")
+		e.skip(condition.AreaSnapshots, err.Error(), "Check the snapshots with `redoubt snapshot ls`.")
 		return
 	}
-	facts.Judge(&e.report)
+	e.found.Snapshots = append(e.found.Snapshots, facts)
+}
+
+// onlyHistory reports whether a scrub has found an object damaged or unreadable, and that the current data does not depend on it.
+func onlyHistory(s scrub.Status, object string) bool {
+	var first, last uint64
+	_, err := fmt.Sscanf(path.Base(object), "%d-%d-", &first, &last)
+	return !s.Critical() && slices.ContainsFunc(s.Damage, func(f damage.Finding) bool {
+		return err == nil && f.First <= first && last <= f.Last || f.Unreadable && f.Key != "" && strings.HasSuffix(object, "/"+f.Key)
+	})
 }

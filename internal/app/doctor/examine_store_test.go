@@ -9,7 +9,10 @@ import (
 	"testing"
 
 	"github.com/redoubtdb/redoubt/internal/app/admin"
+	"github.com/redoubtdb/redoubt/internal/app/health"
 	"github.com/redoubtdb/redoubt/internal/storage/clusterlog"
+	"github.com/redoubtdb/redoubt/internal/storage/damage"
+	"github.com/redoubtdb/redoubt/internal/storage/scrub"
 	"github.com/redoubtdb/redoubt/s3segments"
 )
 
@@ -28,12 +31,21 @@ func TestStoreThatDoesNotSync(t *testing.T) {
 			t.Fatal(err)
 		}
 		t.Cleanup(store.Close)
-		e := examination{target: Target{Cluster: admin.Open(clusterlog.Open(nil, store, nil, "shop", nil))}}
-		var report Report
-		e.lookAtStore(t.Context()).Judge(&report)
+		e := newExamination(Target{Cluster: admin.Open(clusterlog.Open(nil, store, nil, "shop", nil))}, Options{})
+		e.examineStore(t.Context())
+		report := reportOf(health.Explain(health.Facts{Examination: e.shared}))
 		warned := slices.ContainsFunc(report, func(f Finding) bool { return f.Level == Warning && strings.Contains(f.Text, "fsync") })
 		if warned != want || report.Count(Problem) > 0 {
 			t.Errorf("Server: %q: want warning %v, got %q", header, want, report)
+		}
+	}
+}
+
+func TestOnlyScrubbedDamageIsHistory(t *testing.T) {
+	s := scrub.Status{Damage: []damage.Finding{{First: 2, Last: 319}}}
+	for object, want := range map[string]bool{"s3://b/0002-0319-7.seg": true, "s3://b/0320-0321-7.seg": false, "s3://b/segments/": false} {
+		if onlyHistory(s, object) != want {
+			t.Errorf("%s: want %t", object, want)
 		}
 	}
 }

@@ -10,7 +10,7 @@ import (
 // enoughSyncs is the number of syncs from which a single slow one is treated as an outlier.
 const enoughSyncs = 10
 
-// SyncTime is Member.Sync: the p99 of the syncs between two readings of a member's metrics. etcd's histogram counts
+// SyncTime is health.Member.Sync: the p99 of the syncs between two readings of a member's metrics. etcd's histogram counts
 // from its start, so on its own it hides a disk that has just become slow and blames one that has recovered.
 func SyncTime(before, after string) time.Duration {
 	_, old := syncHistogram(before)

@@ -12,7 +12,7 @@ var clusterCommand = regexp.MustCompile("`redoubt (status|doctor|verify|snapshot
 
 // complete names the cluster and the machine in advice, so that its commands run as they are printed.
 func complete(advice, cluster, machine string) string {
-	advice = strings.ReplaceAll(condition.Fill(advice, cluster, machine), "cluster update NAME", "cluster update "+cluster)
+	advice = condition.Fill(advice, cluster, machine)
 	return clusterCommand.ReplaceAllStringFunc(advice, func(command string) string {
 		if cluster == "" || strings.Contains(command, "--cluster") {
 			return command

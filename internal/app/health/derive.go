@@ -20,9 +20,13 @@ const (
 )
 
 // Derive returns the health that follows from the facts.
-func Derive(f Facts) wire.Health {
+func Derive(f Facts) wire.Health { return derive(f, nil) }
+
+// derive also appends to checks, unless that is nil.
+func derive(f Facts, checks *[]Check) wire.Health {
 	h := wire.Health{Checked: f.Now.Add(f.Installation.correction()).UTC(), Conditions: []wire.Condition{}, Pending: []wire.Condition{}, Machines: []wire.MachineHealth{}, Clusters: []wire.ClusterHealth{}}
 	all := subject{health: &h, past: history{f.Previous, f.Pending}}
+	all.checks, all.serverless = checks, f.Installation == nil
 	if f.Installation != nil {
 		all.machines = f.Installation.Machines
 		all.checkInstallation(*f.Installation, f.Fleet)
@@ -37,6 +41,11 @@ func Derive(f Facts) wire.Health {
 			all.ofCluster(c.Spec.Name).checkCluster(c)
 		}
 	}
+	all.unmanaged = true
+	for _, c := range f.Unmanaged {
+		all.ofCluster(c.Spec.Name).checkCluster(*c)
+	}
+	all.checkExamination(f.Examination)
 	slices.SortStableFunc(h.Conditions, func(a, b wire.Condition) int { return b.Severity.Compare(a.Severity) })
 	h.State = wire.StateOf(h.Conditions)
 	return h
@@ -44,6 +53,8 @@ func Derive(f Facts) wire.Health {
 
 // subject is what the conditions that are added through it are about.
 type subject struct {
+	deployment
+	explanation
 	health                 *wire.Health
 	past                   history
 	cluster, machine, part string
@@ -77,7 +88,7 @@ func (s subject) advise(code string, severity wire.Severity, message, advice str
 	}
 	s.record(wire.Condition{
 		Code: code, Cluster: s.cluster, Machine: s.machine, Part: s.part,
-		Message: verdict.NameCluster(message, s.cluster), Advice: complete(advice, s.cluster, s.machine), Runbook: row.Runbook(),
+		Message: verdict.NameCluster(message, s.cluster), Advice: s.fit(row, advice), Runbook: row.Runbook(),
 	}, levels)
 }
 

@@ -1,21 +1,58 @@
 package health
 
 import (
-	"github.com/redoubtdb/redoubt/internal/app/doctor"
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
 	"github.com/redoubtdb/redoubt/internal/telemetry/condition"
 )
 
-// Certificate is what a file holds or a server shows.
-type Certificate = doctor.Certificate
-
 // Validity is when a certificate may be used.
-type Validity = doctor.Validity
+type Validity struct{ From, Until time.Time }
 
+// Certificate is what a file holds or a server shows.
+type Certificate struct {
+	Of  string
+	All []Validity
+	// Authorities: any one of All may be the one in use. Otherwise they are a chain, and all count.
+	Authorities bool
+	Err         error
+}
+
+// checkCertificates checks those that the control plane has issued. Doctor lists them only if something is wrong.
 func (s subject) checkCertificates(c Cluster) {
+	s.terse = true
 	for _, certificate := range c.Certificates {
-		var r doctor.Report
-		if certificate.Judge(&r, s.now()); r[0].Level != doctor.OK {
-			s.in(certificate.Of).add(condition.CertificateExpiring, severities[r[0].Level], "%s", r[0].Text)
-		}
+		certificate.check(s, condition.Of(condition.CertificateExpiring).Advice)
+	}
+}
+
+// check checks the certificate's dates. renew says how to replace it.
+func (c Certificate) check(s subject, renew string) {
+	s, now := s.in(c.Of).under(condition.AreaCertificates), s.now()
+	switch {
+	case c.Err != nil:
+		s.unchecked(fmt.Sprintf("%s: %v", c.Of, c.Err), "Check that it exists, and that this machine can read it.")
+		return
+	case len(c.All) == 0:
+		s.advise(condition.CertificateInvalid, critical, c.Of+" contains no certificate", "Specify a file in PEM format.")
+		return
+	}
+	byEnd := func(a, b Validity) int { return cmp.Compare(a.Until.Unix(), b.Until.Unix()) }
+	v := slices.MinFunc(c.All, byEnd)
+	if c.Authorities {
+		v = slices.MaxFunc(c.All, byEnd)
+	}
+	switch left := v.Until.Sub(now); {
+	case left <= 0:
+		s.advise(condition.CertificateExpiring, critical, c.Of+" expired "+roughly(-left)+" ago", renew)
+	case now.Before(v.From):
+		s.advise(condition.CertificateInvalid, critical, c.Of+" is not valid for another "+roughly(v.From.Sub(now)), "Check this machine's clock, and the issuer's.")
+	case left < min(condition.CertificateMargin, v.Until.Sub(v.From)/4): // short-lived ones are renewed later than that
+		s.advise(condition.CertificateExpiring, warning, c.Of+" expires in "+roughly(left), renew)
+	default:
+		s.pass("%s is valid for %s", c.Of, roughly(left))
 	}
 }

@@ -2,6 +2,7 @@ package health
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -16,14 +17,14 @@ import (
 func (s subject) checkCluster(c Cluster) {
 	before := len(s.health.Conditions)
 	switch {
-	case !c.ShouldServe():
+	case !c.ShouldServe() && c.Examination == nil:
 	case c.unmirrored():
 		s.reportUnmirrored(c)
 	case c.Err != nil:
 		s.add(condition.ReportMissing, unknown, "the cluster cannot be read from etcd: %v", c.Err)
 	default:
 		if slots := c.Live.Unowned; !slots.Empty() {
-			s.add(condition.SlotsUnserved, critical, "%d slots have no owner", slots.Len())
+			s.add(condition.SlotsUnserved, critical, "%d slots have no owner: %s", slots.Len(), slots)
 		}
 		for _, shard := range c.Live.Shards {
 			s.in(fmt.Sprint("shard ", shard.Shard)).checkShard(c, shard)
@@ -39,6 +40,8 @@ func (s subject) checkCluster(c Cluster) {
 	if c.Status.Reason != "" && !c.unmirrored() {
 		s.add(condition.ChangeBlocked, warning, "%s", c.Status.Reason)
 	}
+	s.checkStatus(c)
+	s.checkExaminedCluster(c)
 	state, status := wire.StateOf(s.health.Conditions[before:]), cmp.Or(c.Status.Status, spec.Creating)
 	if state == wire.SeverityOK && !c.ShouldServe() {
 		state = unknown
@@ -61,10 +64,15 @@ func (s subject) checkShard(c Cluster, shard admin.ShardStatus) {
 			replicas, serving = replicas+1, append(serving, n.ID)
 		}
 	}
+	if c.leavesOut(shard.Shard) {
+		s = s.under(condition.AreaShards)
+	}
 	switch m := shard.Membership; {
 	case shard.EtcdError != "":
 		s.add(condition.EtcdUnavailable, critical, "etcd %s, which holds %s, is unavailable: %s", shard.Etcd, s.part, shard.EtcdError)
 	case m != nil && m.Slots.Empty(): // a resharding is adding or removing it
+	case shard.Leader == nil && len(c.NeedsRecovery) > 0:
+		s.advise(condition.NoPrimary, critical, s.part+" has no primary", "Recover the cluster first.")
 	case shard.Leader == nil:
 		s.add(condition.NoPrimary, critical, "%s has no primary", s.part)
 	case m != nil && m.Recovering:
@@ -73,6 +81,11 @@ func (s subject) checkShard(c Cluster, shard admin.ShardStatus) {
 		s.add(condition.ReportMissing, unknown, "the primary %s is not registered", shard.Leader.ID)
 	case replicas+c.expectedNodes(shard.Shard, serving, s.now()) < c.Spec.NumReplicasPerShard:
 		s.add(condition.ReplicaMissing, warning, "%s has %d of %d replicas", s.part, replicas, c.Spec.NumReplicasPerShard)
+	case replicas == 0 && (c.Unmanaged || c.Examination != nil):
+		s.add(condition.ReplicaMissing, warning, "%s has no replica to fail over to", s.part)
+	}
+	if c.leavesOut(shard.Shard) {
+		return
 	}
 	if primary != nil && primary.Answer.Vitals != nil {
 		s.checkPrimary(primary.Answer.Report, shard)
@@ -92,7 +105,11 @@ func (s subject) checkPrimary(r insight.Report, shard admin.ShardStatus) {
 	if waited := min(headAge(r.Samples), v.Time.Sub(shard.SealedAt)); shard.HeadEntries > 0 && waited > v.SegmentAge+condition.SealingGrace {
 		s.add(condition.SealingStalled, critical, "the log of %s is not reaching the bucket; writes stop when its head of %s has grown to %s", s.part, size(v.HeadBytes), size(r.HeadLimit))
 	} else if v.HeadBytes > r.HeadLimit/100*condition.HeadUsedPercent {
-		s.add(condition.HeadFilling, critical, "the log head of %s uses %s of its limit of %s", s.part, size(v.HeadBytes), size(r.HeadLimit))
+		severity := critical
+		if s.past.pending == nil { // a single check cannot tell a burst from a backlog
+			severity = warning
+		}
+		s.add(condition.HeadFilling, severity, "the log head of %s uses %s of its limit of %s", s.part, size(v.HeadBytes), size(r.HeadLimit))
 	}
 	switch {
 	case v.Writes.Outcome == insight.OutOfMemory:
@@ -129,10 +146,15 @@ func (s subject) checkNode(c Cluster, n Node) {
 	if n.Encryption.Waits != "" {
 		s.add(condition.EncryptionBlocked, warning, "encryption is blocked on %s: %s", n.ID, n.Encryption.Waits)
 	}
+	if n.SnapshotError != "" {
+		s.add(condition.BackupFailing, warning, "%s failed to create a snapshot: %s", n.ID, n.SnapshotError)
+	}
 	var v insight.Vitals
 	planned := c.inTransition(n, s.now())
 	switch a := n.Answer; {
 	case planned && (a.Err != nil || a.Busy):
+	case errors.Is(a.Err, ErrLogin):
+		s.reportLogin(n)
 	case a.Err != nil:
 		s.add(condition.ReportMissing, unknown, "node %s: %v", n.ID, a.Err)
 	case a.Vitals == nil:

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/control/wire"
+	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/etcd/etcdset"
 	"github.com/redoubtdb/redoubt/internal/telemetry/condition"
 )
@@ -27,8 +28,8 @@ func (s subject) checkInstallation(in Installation, fleet *Fleet) {
 		s.advise(condition.NoQuorum, critical, "server "+in.SeenFrom+" reaches no quorum of etcd, without which clusters reject writes and cannot be checked", causes.quorumAdvice(in.Machines))
 	case in.Recovering:
 		s.add(condition.RecoveryUnfinished, critical, "etcd was replaced, and the clusters are not recovered yet")
-	case voters < condition.RedundantVoters:
-		s.add(condition.NotRedundant, warning, "etcd has %d of %d voters, so writes stop if one fails", voters, condition.RedundantVoters)
+	default:
+		s.checkVoterCount(voters)
 	}
 	if in.Pending != "" {
 		s.add(condition.ChangeUnfinished, warning, "%s", in.Pending)
@@ -79,9 +80,7 @@ func (s subject) checkQuota(machines []Machine, clusters []Cluster) {
 			heads += limit
 		}
 	}
-	if condition.QuotaPerHead*heads > quota {
-		s.add(condition.QuotaTooSmall, warning, "etcd's quota of %s is less than four times the shards' head limits, which add up to %s", size(quota), size(heads))
-	}
+	s.checkHeadLimits(quota, heads)
 }
 
 // checkPresence reports a machine that does not play its part, unless that is planned, or its cause is reported.
@@ -134,11 +133,7 @@ func (s subject) checkVitals(v Vitals) {
 	if v.NoTempSpace {
 		s.in("temporary files").add(condition.DiskSpace, warning, "%s refuses the temporary files of snapshots, mirrors and imports, because only its disk's reserve is free", s.machine)
 	}
-	if v.EtcdFull {
-		s.add(condition.EtcdSpace, critical, "etcd on %s has reached its quota of %s, and rejects writes", s.machine, size(v.EtcdQuota))
-	} else if v.EtcdInUse > v.EtcdQuota*condition.EtcdUsedPercent/100 {
-		s.add(condition.EtcdSpace, warning, "etcd on %s uses %s of its quota of %s", s.machine, size(v.EtcdInUse), size(v.EtcdQuota))
-	}
+	s.checkEtcdSpace("etcd on "+s.machine, etcdfence.Space{InUse: v.EtcdInUse, Quota: v.EtcdQuota, Full: v.EtcdFull})
 	if v.BucketError != "" {
 		s.add(condition.BucketUnreachable, critical, "server %s cannot read the bucket: %s", s.machine, v.BucketError)
 	} else if !v.BucketChecked {

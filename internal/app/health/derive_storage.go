@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/control/spec"
-	"github.com/redoubtdb/redoubt/internal/app/doctor"
 	"github.com/redoubtdb/redoubt/internal/storage/region/pairing/fitness"
 	"github.com/redoubtdb/redoubt/internal/telemetry/condition"
 )
@@ -15,7 +14,9 @@ import (
 func (s subject) checkScrubs(c Cluster) {
 	for _, n := range slices.Sorted(maps.Keys(c.Scrubs)) {
 		part := fmt.Sprint("shard ", n)
-		s.in(part).adopt(doctor.Scrub{Status: c.Scrubs[n], Of: part, Now: s.now()}.Judge)
+		if !c.leavesOut(n) {
+			lastScrub{Status: c.Scrubs[n], Of: part}.check(s.in(part))
+		}
 	}
 }
 
@@ -70,7 +71,7 @@ func (s subject) checkMirrors(c Cluster) {
 			s.add(condition.MirrorLagging, warning, "%s is %v behind", s.part, lag.Round(time.Second))
 		}
 		if m.Scrub != nil {
-			s.adopt(doctor.Scrub{Status: m.Scrub.Status, Of: s.part, Mirror: true, Now: s.now()}.Judge)
+			lastScrub{Status: m.Scrub.Status, Of: s.part, Mirror: true}.check(s)
 		}
 	}
 }

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -13,7 +12,6 @@ import (
 	"github.com/redoubtdb/redoubt/control/wire"
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/app/admin"
-	"github.com/redoubtdb/redoubt/internal/app/doctor"
 	"github.com/redoubtdb/redoubt/internal/storage/damage"
 	"github.com/redoubtdb/redoubt/internal/storage/region/mirror"
 	"github.com/redoubtdb/redoubt/internal/storage/region/pairing/fitness"
@@ -55,7 +53,7 @@ func healthy() *fixture {
 		Spec:         spec.Cluster{Name: "shop", NumReplicasPerShard: 1, SnapshotRetentionLimit: 1, MirrorStore: "other"},
 		Status:       spec.ClusterStatus{Status: spec.Available, ObservedVersion: 1},
 		Backups:      []spec.SnapshotStatus{{Status: spec.Failed, CreatedAt: now.Add(-day)}, {Status: spec.Available, CreatedAt: now.Add(-time.Hour)}},
-		Certificates: []doctor.Certificate{{All: []doctor.Validity{{Until: later}}}},
+		Certificates: []Certificate{{All: []Validity{{Until: later}}}},
 		Live:         &admin.Status{Shards: []admin.ShardStatus{{Leader: &admin.LeaderStatus{Primary: admin.Primary{ID: "primary"}}, HeadEntries: 1, SealedAt: now}}},
 		Nodes:        []Node{node("primary"), node("replica")},
 		Scrubs:       map[int]scrub.Status{0: {Verified: now}},
@@ -205,20 +203,5 @@ func TestConditionKeepsItsStart(t *testing.T) {
 	f.Now, f.Installation.Machines[1].Up = now.Add(time.Second), false
 	if got := Derive(f.Facts).Conditions; len(got) != 2 || !got[0].Since.Equal(now) || !got[1].Since.Equal(f.Now) {
 		t.Errorf("%+v", got)
-	}
-}
-
-func TestConditionsReplaceOnlyTheSameFindings(t *testing.T) {
-	h := wire.Health{Conditions: []wire.Condition{{Code: condition.StorageDamaged, Severity: warning, Cluster: "shop", Advice: "condition"}}}
-	var got []string
-	for _, f := range Findings(h, doctor.Report{
-		{Code: condition.StorageDamaged, Area: doctor.AreaStore, Level: doctor.Warning, Cluster: "shop", Do: "the same"},
-		{Code: condition.StorageDamaged, Area: doctor.AreaStore, Level: doctor.Problem, Cluster: "shop", Do: "`redoubt verify --only storage`"},
-		{Code: condition.StorageDamaged, Area: doctor.AreaStore, Level: doctor.Warning, Cluster: "bank", Do: "`redoubt wal verify`"},
-	}) {
-		got = append(got, f.Do)
-	}
-	if want := []string{"condition", "`redoubt verify --cluster shop --only storage`", "`redoubt wal verify --cluster bank`"}; !slices.Equal(got, want) {
-		t.Errorf("%q", got)
 	}
 }

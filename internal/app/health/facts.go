@@ -1,11 +1,12 @@
-// Package health derives the conditions of an installation's machines and of managed clusters.
+// Package health derives the conditions of an installation's machines and of clusters, including those run by hand.
 //
 // [Derive] is the only place that decides, and is a pure function of [Facts]. Commands, the API, the console and the
 // metrics all show its result. A report that is missing or old gives an unknown state, never a healthy one. No
 // failover, removal or recovery depends on the result.
 //
 // [Gather] reads the clusters' facts from etcd and the nodes, and never from object storage. Package machine adds those
-// of the machines, and publishes the result under /redoubt-server/health, where the control planes read it.
+// of the machines, and publishes the result under /redoubt-server/health, where the control planes read it. Package
+// doctor adds an [Examination], and prints the result of [Explain].
 package health
 
 import (
@@ -16,6 +17,7 @@ import (
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/app/admin"
 	"github.com/redoubtdb/redoubt/internal/app/health/probe"
+	"github.com/redoubtdb/redoubt/internal/storage/clusterlog"
 	"github.com/redoubtdb/redoubt/internal/storage/level"
 	"github.com/redoubtdb/redoubt/internal/storage/region/mirror"
 	"github.com/redoubtdb/redoubt/internal/storage/region/pairing/fitness"
@@ -33,6 +35,10 @@ type Facts struct {
 	Installation *Installation
 	// Fleet is nil if it was not asked for, or etcd has no quorum, or a recovery is unfinished.
 	Fleet *Fleet
+	// Unmanaged are the clusters that were asked for, and that are not in the Fleet.
+	Unmanaged []*Cluster
+	// Examination is nil except in `redoubt doctor`.
+	Examination *Examination
 }
 
 // Installation is the machines, as one of them sees them.
@@ -107,8 +113,9 @@ type Fleet struct {
 	Clusters []Cluster
 }
 
-// Cluster is a managed cluster.
+// Cluster is what is known of a cluster.
 type Cluster struct {
+	Unmanaged    bool // if so, only the name in Spec is set of this group
 	Spec         spec.Cluster
 	Status       spec.ClusterStatus
 	Created      time.Time
@@ -126,11 +133,20 @@ type Cluster struct {
 	Scrubs  map[int]scrub.Status
 	Mirrors []mirror.Status
 	Standby fitness.Findings
-	Hold    level.Hold
+	// The nodes' answers were given between these two times.
+	Asked, Answered time.Time
+
+	// These are set only by commands.
+	Selection     clusterlog.Selection // the shards that were asked for
+	NeedsRecovery []string             // how etcd disagrees with the bucket
+	Examination   *Examination
+	Hold          level.Hold
 }
 
 // ShouldServe reports whether the cluster has been created, and is not being deleted.
-func (c Cluster) ShouldServe() bool { return c.Status.ObservedVersion > 0 && !c.Deleting }
+func (c Cluster) ShouldServe() bool {
+	return c.Unmanaged || c.Status.ObservedVersion > 0 && !c.Deleting
+}
 
 // Node is a registered node.
 type Node struct {

@@ -167,6 +167,12 @@ func (c *Cluster) readLive(ctx context.Context, etcd *clientv3.Client, o *observ
 	if err != nil {
 		return err
 	}
+	return c.ReadReports(ctx, cluster, o, live, nodes)
+}
+
+// ReadReports sets Live, and the facts that come from the nodes and from their reports in etcd.
+func (c *Cluster) ReadReports(ctx context.Context, cluster admin.Cluster, o *observer.Observer, live *admin.Status, nodes []etcdfence.NodeInfo) (err error) {
+	etcd := cluster.Etcd
 	for i := range live.Shards {
 		if shard := &live.Shards[i]; shard.EtcdError == "" {
 			if shard.Memory, err = cluster.Shard(shard.Shard).MemoryStatus(ctx, nodes); err != nil {
@@ -188,9 +194,10 @@ func (c *Cluster) readLive(ctx context.Context, etcd *clientv3.Client, o *observ
 	if c.Hold, err = etcdfence.OpenCluster(etcd, c.Spec.Name, etcdfence.Options{}).UpdateHold(ctx, unchanged); err != nil && !errors.Is(err, wal.ErrCorrupt) {
 		return err // a damaged hold finalizes nothing
 	}
-	c.Live, c.Scrubs = live, scrubs.Shards
+	c.Live, c.Scrubs, c.Asked = live, scrubs.Shards, time.Now()
 	for i, answer := range o.Vitals(ctx, nodes) {
 		c.Nodes = append(c.Nodes, Node{nodes[i], answer})
 	}
+	c.Answered = time.Now()
 	return nil
 }

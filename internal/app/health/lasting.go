@@ -45,6 +45,7 @@ func (s subject) record(c wire.Condition, levels []condition.Level) {
 		if c.Severity = wire.Severity(level.Severity); s.past.lasted(c, level.For, s.now()) {
 			c.Since = s.past.since(c, unknown, s.now())
 			s.health.Conditions = append(s.health.Conditions, c)
+			s.explain(c)
 			return
 		}
 		c.Since = s.past.since(c, c.Severity, s.now())

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"time"
 
 	"github.com/redis/go-redis/v9"
 	"github.com/spf13/cobra"
@@ -21,7 +20,7 @@ import (
 	"github.com/redoubtdb/redoubt/internal/base/bytesize"
 	"github.com/redoubtdb/redoubt/internal/base/printable"
 	"github.com/redoubtdb/redoubt/internal/crypto/keyring"
-	"github.com/redoubtdb/redoubt/internal/storage/verdict"
+	"github.com/redoubtdb/redoubt/internal/telemetry/condition"
 )
 
 // doctorOptions are the flags of `redoubt doctor`.
@@ -59,7 +58,7 @@ found or, with --strict, a warning.`,
 	asJSON, set := output.AddJSONFlag(cmd), cmd.Flags()
 	set.BoolVar(&o.Quick, "quick", false, "only check that no log segment is missing, without reading them")
 	set.BoolVar(&o.strict, "strict", false, "also exit with 3 on warnings")
-	set.DurationVar(&o.MaxSnapshotAge, "max-snapshot-age", 48*time.Hour, "warn if the newest snapshot is older than this")
+	set.DurationVar(&o.MaxSnapshotAge, "max-snapshot-age", condition.MaxBackupAge, "warn if the newest snapshot is older than this")
 	set.StringVar(&o.EtcdDir, "etcd-data-dir", "", "data directory of a local etcd member, to check its free space")
 	set.Var(&o.headLimit, "head-limit", "the nodes' --head-limit, used if no primary reports it")
 	set.DurationVar(&o.LeaseTTL, "lease-ttl", etcdfence.DefaultLeaseTTL, "the nodes' --lease-ttl")
@@ -106,6 +105,9 @@ func (r doctorReport) print(w io.Writer) error {
 		if f.Do != "" {
 			fmt.Fprintf(w, "%24s %s\n", "->", printable.Line(f.Do))
 		}
+		if f.Level == doctor.Warning || f.Level == doctor.Problem {
+			fmt.Fprintf(w, "%24s Runbook: %s\n", "", f.Runbook)
+		}
 	}
 	count, title := r.Findings.Count, "Cluster "+r.Cluster
 	if r.Cluster == "" {
@@ -148,9 +150,6 @@ func (o *doctorOptions) examine(cmd *cobra.Command, t *target.Target) (report do
 		report, err = o.examineInstallation(ctx, s, subject)
 	} else {
 		report, err = doctor.Examine(ctx, subject, o.Options)
-		for i, f := range report {
-			report[i].Text, report[i].Do = verdict.NameCluster(f.Text, conn.Cluster), verdict.NameCluster(f.Do, conn.Cluster)
-		}
 	}
 	if p.Done(); !t.NoCluster {
 		s.NoteScope(cmd, target.AllUnlessSet)

@@ -2,7 +2,6 @@ package statuscmd
 
 import (
 	"context"
-	"fmt"
 
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/target"
 	"github.com/redoubtdb/redoubt/internal/app/admin"
@@ -29,7 +28,6 @@ func (o *doctorOptions) examineInstallation(ctx context.Context, s *target.Sessi
 		managed = facts.Fleet.Clusters
 	}
 	var clusters []admin.Cluster
-	var notes doctor.Report
 	if s.NoCluster {
 		// etcd is probed through a cluster, which need not exist.
 		subject.Cluster = admin.Open(clusterlog.Open(s.Etcd, s.Store, nil, "installation.doctor", s.Log))
@@ -37,11 +35,8 @@ func (o *doctorOptions) examineInstallation(ctx context.Context, s *target.Sessi
 		clusters = append(clusters, subject.Cluster)
 	}
 	for _, c := range managed {
-		adviseDefaults(&notes, c.Spec)
 		switch name := c.Spec.Name; {
 		case !s.NoCluster:
-		case !c.ShouldServe():
-			notes.Add(doctor.Unchecked, doctor.AreaNodes, fmt.Sprintf("cluster %s is being created or deleted", name), "Run doctor again when that has finished.")
 		case subject.StoreErr != nil:
 			clusters = append(clusters, admin.Open(clusterlog.Open(s.Etcd, nil, nil, name, s.Log)))
 		default:
@@ -56,6 +51,5 @@ func (o *doctorOptions) examineInstallation(ctx context.Context, s *target.Sessi
 		}
 	}
 	subject.Servers, o.TempDir = in, in.Dir.Path(home.Temp)
-	probed, err := doctor.ExamineInstallation(ctx, subject, clusters, o.Options)
-	return health.Findings(health.Derive(facts), append(probed, notes...)), err
+	return doctor.ExamineInstallation(ctx, subject, facts, clusters, o.Options)
 }

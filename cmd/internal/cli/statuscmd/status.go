@@ -31,7 +31,8 @@ For a cluster, it shows each shard: its primary and the time left on the primary
 its nodes and the last entry each has applied, the size of the log head in etcd, the
 last entry sealed to object storage, the newest snapshot, and the window for
 point-in-time recovery. If part of the sealed log is missing from object storage, the
-output says so and explains how to save the data.
+output says so and explains how to save the data. It ends with the cluster's health
+conditions, which do not affect the exit code.
 
 For a sharded cluster, it begins with a table of all shards with their keys, memory,
 throughput and slots, followed by any unfinished resharding and its moves. Each shard
@@ -61,7 +62,11 @@ Nodes report their applied entry once per second, so it can lag by that much.
 	t.ReportsEtcdOutage, t.OrInstallation = true, true
 	showCluster := target.Run(t, func(cmd *cobra.Command, s *target.Session, _ []string) error {
 		s.NoteScope(cmd, target.AllUnlessSet)
-		st, err := s.Cluster().Status(cmd.Context(), s.Select(target.AllUnlessSet))
+		cluster, err := s.Cluster().Survey(cmd.Context())
+		if err != nil {
+			return err
+		}
+		st, err := cluster.Status(cmd.Context(), s.Select(target.AllUnlessSet))
 		if st == nil {
 			return err
 		}
@@ -71,6 +76,8 @@ Nodes report their applied entry once per second, so it can lag by that much.
 			var unchecked error
 			r.Health, unchecked = serverHealth(cmd.Context(), s.Conn.Cluster)
 			err = errors.Join(err, unchecked)
+		} else {
+			r.Health = clusterHealth(cmd.Context(), cluster, st, s.Select(target.AllUnlessSet), err != nil)
 		}
 		if *asJSON {
 			return errors.Join(output.JSON(cmd.OutOrStdout(), r), err)

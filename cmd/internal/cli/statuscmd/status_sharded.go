@@ -23,7 +23,7 @@ type statusReport struct {
 	Resharding *reshard.Unfinished `json:"resharding,omitempty"`
 	Region     *regionReport       `json:"region,omitempty"`
 	Mirrors    []mirrorReport      `json:"mirrors,omitempty"`
-	Health     *wire.Health        `json:"health,omitempty"` // on a server
+	Health     *wire.Health        `json:"health,omitempty"`
 }
 
 // addSample adds the flag that says how long status and doctor count commands.

@@ -1,4 +1,4 @@
-package doctor
+package health
 
 import (
 	"fmt"
@@ -10,6 +10,8 @@ import (
 	"github.com/redoubtdb/redoubt/internal/app/admin"
 	"github.com/redoubtdb/redoubt/internal/app/reshard"
 	"github.com/redoubtdb/redoubt/internal/slot"
+	"github.com/redoubtdb/redoubt/internal/storage/clusterlog"
+	"github.com/redoubtdb/redoubt/internal/telemetry/condition"
 )
 
 // threeShards is a healthy cluster on three hosts, each in its own zone. Shard N has the primary pN and the replica rN.
@@ -45,15 +47,14 @@ func TestSharding(t *testing.T) {
 		want   []string // the parts of each finding that is not OK, separated by *
 	}{
 		"healthy":       {func(*Sharding, shards) {}, nil},
-		"unowned slots": {func(s *Sharding, _ shards) { s.Status.Unowned.Add(9) }, []string{"problem*no owner: 9"}},
+		"unowned slots": {func(s *Sharding, _ shards) { s.Status.Unowned.Add(9) }, []string{"critical*no owner: 9"}},
 		"no primary": {func(_ *Sharding, all shards) { all[1].Leader, all[1].Usage = nil, nil },
-			[]string{"problem*slots of shard 1 are unavailable*--shard 1"}},
+			[]string{"critical*shard 1 has no primary", "critical*slots of shard 1 are unavailable"}},
 		"no primary and no slots": {func(s *Sharding, all shards) {
 			s.Status.Shards = append(all, admin.ShardStatus{Shard: 3, Membership: &admin.Membership{State: etcdfence.Joining}})
 		}, nil},
-		"recovering":                 {func(_ *Sharding, all shards) { all[2].Membership.Recovering = true }, []string{"problem*shard 2 was recovered"}},
-		"no replica":                 {func(_ *Sharding, all shards) { all[2].Nodes[1].Role = "loading" }, []string{"warning*shard 2 has no replica"}},
-		"no replica, reported twice": {func(s *Sharding, all shards) { all[2].Nodes[1].Role, s.Examined = "loading", []int{2} }, nil},
+		"recovering": {func(_ *Sharding, all shards) { all[2].Membership.Recovering = true }, []string{"critical*shard 2 holds requests"}},
+		"no replica": {func(_ *Sharding, all shards) { all[2].Nodes[1].Role = "loading" }, []string{"warning*shard 2 has no replica"}},
 		"crowded after a failover": {func(_ *Sharding, all shards) {
 			all[0].Leader.ID, all[0].Nodes[0].Role, all[0].Nodes[1].Role = "r0", "replica", "primary"
 		}, []string{"warning*host h1 has 2 of the 3*--shard 0 --to p0", "warning*zone z1 has 2 of the 3*--shard 0 --to p0"}},
@@ -72,7 +73,7 @@ func TestSharding(t *testing.T) {
 			all[0].Usage.Load.CommandsPerSecond, all[0].Usage.Load.Busiest[0].CommandsPerSecond = 9000, 8000
 		}, []string{"warning*slot 7 is hot*shard 0*GETKEYSINSLOT 7"}},
 		"not sampled": {func(_ *Sharding, all shards) { all[0].Usage.Load = nil }, nil},
-		"no answer":   {func(_ *Sharding, all shards) { all[0].Usage, all[0].UsageError = nil, "refused" }, []string{"unchecked*shard 0: refused"}},
+		"no answer":   {func(_ *Sharding, all shards) { all[0].Usage, all[0].UsageError = nil, "refused" }, []string{"unknown*shard 0: refused"}},
 		"abandoned":   {func(s *Sharding, _ shards) { s.Resharding = &reshard.Unfinished{Abandoned: true} }, []string{"warning*no coordinator*--resume"}},
 		"copying":     {move(admin.Migration{Phase: etcdfence.MoveCopying, Attempts: 3, StalledSeconds: 600}), nil},
 		"stuck": {move(admin.Migration{Phase: etcdfence.MoveCopying, StalledSeconds: 601, MoveProgress: etcdfence.MoveProgress{Waiting: "no bucket"}}),
@@ -82,14 +83,40 @@ func TestSharding(t *testing.T) {
 		"cancelled": {move(admin.Migration{Phase: etcdfence.MoveAborted, Cancelled: true}), nil},
 		"done":      {move(admin.Migration{Phase: etcdfence.MoveDone, Attempts: 9, StalledSeconds: 9000}), nil},
 	} {
-		s, report := threeShards(), Report{}
+		s := threeShards()
 		c.change(&s, s.Status.Shards)
-		s.Judge(&report)
-		report = slices.DeleteFunc(report, func(f Finding) bool { return f.Level == OK })
-		if !slices.EqualFunc(report, c.want, func(f Finding, want string) bool {
-			return f.Do != "" && !slices.ContainsFunc(strings.Split(want, "*"), func(part string) bool { return !strings.Contains(fmt.Sprint(f), part) })
+		report := failedChecks(shardedFacts(s))
+		if !slices.EqualFunc(report, c.want, func(f Check, want string) bool {
+			return f.Advice != "" && f.Area == condition.AreaShards && !slices.ContainsFunc(strings.Split(want, "*"), func(part string) bool { return !strings.Contains(fmt.Sprint(f), part) })
 		}) {
-			t.Errorf("%s: %q, want %q", name, report, c.want)
+			t.Errorf("%s: %v, want %q", name, report, c.want)
 		}
 	}
 }
+
+// shardedFacts are those of an examination that has selected none of the shards, and so covers only the whole.
+func shardedFacts(s Sharding) Facts {
+	f := Facts{Now: now}
+	c := f.Cluster("shop")
+	c.Live, c.Examination, c.Selection = s.Status, &Examination{Sharding: &s}, clusterlog.Selection{Only: true, Shard: 9}
+	for _, shard := range s.Status.Shards {
+		for _, n := range shard.Nodes {
+			c.Nodes = append(c.Nodes, Node{NodeInfo: etcdfence.NodeInfo{ID: n.ID, Role: n.Role, Shard: shard.Shard}})
+		}
+	}
+	return f
+}
+
+func inThreeShards(change func(*admin.Status)) func(*fixture) {
+	return func(f *fixture) {
+		s := threeShards()
+		change(s.Status)
+		f.Facts = shardedFacts(s)
+	}
+}
+
+var _ = register([]deriveCase{
+	{"large shard", "warning ShardsUnbalanced shop", inThreeShards(func(s *admin.Status) { s.Shards[0].Usage.Bytes *= 2 })},
+	{"hot slot", "warning HotSlot shop", inThreeShards(func(s *admin.Status) { s.Shards[0].Usage.Load.Busiest[0].CommandsPerSecond++ })},
+	{"stuck move", "warning MoveStuck shop", inThreeShards(func(s *admin.Status) { s.Migrations = []admin.Migration{{StalledSeconds: 601}} })},
+})

@@ -1,10 +1,12 @@
-package doctor
+package health
 
 import (
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
+	"github.com/redoubtdb/redoubt/control/wire"
 	"github.com/redoubtdb/redoubt/etcdfence"
 )
 
@@ -14,21 +16,25 @@ func TestPlacement(t *testing.T) {
 	const nearest = "the primary of shard 0 is 0.2 ms from etcd's leader; no node in another zone is clearly nearer"
 	for name, c := range map[string]struct {
 		primary, replica placed
-		want             Report
+		want             []string
 	}{
 		"an older version": {placed{}, placed{EtcdLeader: 1, RTT: near}, nil},
 		"one zone":         {placed{EtcdLeader: 1, RTT: near, Reason: "nearest"}, placed{EtcdLeader: 1, RTT: near}, nil},
-		"far and off": {placed{EtcdLeader: 1, RTT: far, Reason: "disabled", Nearer: "n2"}, placed{EtcdLeader: 1, RTT: near},
-			Report{{Level: OK, Area: AreaNodes, Text: "the primary of shard 0 is 2.0 ms from etcd's leader; n2 is nearer (0.2 ms), but follow-etcd-leader is off", Do: suggestFollowing}}},
+		"far and off": {placed{EtcdLeader: 1, RTT: far, Reason: "disabled", Nearer: "b"}, placed{EtcdLeader: 1, RTT: near},
+			[]string{"the primary of shard 0 is 2.0 ms from etcd's leader; b is nearer (0.2 ms), but follow-etcd-leader is off", suggestFollowing}},
 		"near, and off on a replica": {placed{Follows: true, EtcdLeader: 1, RTT: near, Reason: "nearest"}, placed{EtcdLeader: 1, RTT: far},
-			Report{{Level: OK, Area: AreaNodes, Text: nearest, Do: suggestFollowing}}},
+			[]string{nearest, suggestFollowing}},
 		"near and on": {placed{Follows: true, EtcdLeader: 1, RTT: near, Reason: "nearest"}, placed{Follows: true, EtcdLeader: 1, RTT: far},
-			Report{{Level: OK, Area: AreaNodes, Text: nearest}}},
+			[]string{nearest, ""}},
 	} {
-		var got Report
-		Shard{Primary: "n1", Nodes: []Node{
-			{NodeInfo: etcdfence.NodeInfo{ID: "n1", Placement: c.primary}}, {NodeInfo: etcdfence.NodeInfo{ID: "n2", Placement: c.replica}},
-		}}.checkPlacement(&got)
+		d := healthyByHand()
+		d.a.Placement, d.b.Placement = c.primary, c.replica
+		var got []string
+		for _, check := range Explain(d.Facts) {
+			if check.Severity != wire.SeverityOK || strings.Contains(check.Message, "etcd's leader") {
+				got = append(got, check.Message, check.Advice)
+			}
+		}
 		if !slices.Equal(got, c.want) {
 			t.Errorf("%s: %+v", name, got)
 		}
