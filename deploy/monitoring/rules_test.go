@@ -16,8 +16,8 @@ import (
 const (
 	// manual is the page that lists every metric.
 	manual = "../../docs/reference/metrics.md"
-	// runbooks is the page with a section for each alert, relative to the repository's root.
-	runbooks = "docs/operating/monitoring.md"
+	// alertsPage is the page with a section for each alert, relative to the repository's root.
+	alertsPage = "docs/operating/monitoring.md"
 )
 
 func must(t *testing.T, err error) {
@@ -52,7 +52,7 @@ func TestRules(t *testing.T) {
 func TestEveryAlertIsTestedAndExplained(t *testing.T) {
 	const name = `Redoubt[A-Z]\w+`
 	want := matches(name, read(t, "alerts.yml"))
-	for _, path := range []string{"testdata/alerts_test.yml", "../../" + runbooks} {
+	for _, path := range []string{"testdata/alerts_test.yml", "../../" + alertsPage} {
 		if got := matches(name, read(t, path)); len(got) == 0 || !slices.Equal(got, want) {
 			t.Errorf("%s has %v, the rules have %v", path, got, want)
 		}
@@ -60,18 +60,18 @@ func TestEveryAlertIsTestedAndExplained(t *testing.T) {
 }
 
 func TestEveryAlertNamesItsRunbook(t *testing.T) {
-	page := read(t, "../../"+runbooks)
+	page := read(t, "../../"+alertsPage)
 	rules := strings.Split(read(t, "alerts.yml"), "- alert: ")[1:]
 	if len(rules) == 0 {
 		t.Fatal("alerts.yml has no alerts")
 	}
 	for _, rule := range rules {
 		name, _, _ := strings.Cut(rule, "\n")
-		if want := "runbook: " + runbooks + "#" + strings.ToLower(name) + "\n"; !strings.Contains(rule, want) {
+		if want := "runbook: " + alertsPage + "#" + strings.ToLower(name) + "\n"; !strings.Contains(rule, want) {
 			t.Errorf("%s lacks the annotation %s", name, want)
 		}
 		if !strings.Contains(page, "\n### "+name+"\n") {
-			t.Errorf("%s has no section %s", runbooks, name)
+			t.Errorf("%s has no section %s", alertsPage, name)
 		}
 	}
 }
