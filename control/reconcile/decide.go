@@ -146,11 +146,12 @@ func (d *decider) initialize() (usable []int) {
 			d.block("shard %d cannot be read from etcd %s", n, d.in.Layout.etcd(n))
 		case st.Initialized:
 			usable = append(usable, n)
+			d.adoptRecovered()
 		case d.in.Region.Following:
 			d.pend("waiting for shard %d from the primary region", n)
 		case created:
 			d.shardLost = true
-			d.block("etcd has lost shard %d: see `redoubt recover`", n)
+			d.blockOnLost(n)
 		default:
 			missing = true
 		}

@@ -116,6 +116,9 @@ func (d *decider) finalSnapshot() bool {
 		case !known:
 			d.block("shard %d cannot be read", i)
 			return false
+		case !st.Initialized && d.status.DataOrigin == spec.DataUnmirrored:
+			d.stall("final snapshot %s cannot be created: %s", name, unmirrored)
+			return false
 		case !st.Initialized && d.in.Cluster.Status.ObservedVersion > 0:
 			d.stall("final snapshot %s cannot be created because etcd has lost shard %d: see `redoubt recover`, or delete the cluster without a final snapshot (--skip-final-snapshot)", name, i)
 			return false

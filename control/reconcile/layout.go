@@ -88,7 +88,7 @@ func (d *decider) retire(shard int) {
 		switch {
 		case m.Goal != fleet.Run:
 		case d.forgotten(shard):
-			d.block("etcd has lost shard %d: see `redoubt recover`", shard)
+			d.blockOnLost(shard)
 		case m.serving() && m.current():
 			d.pend("node %s of the removed shard %d is redirecting its clients", m.Node, shard)
 		default:

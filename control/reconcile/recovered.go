@@ -51,3 +51,22 @@ func (d *decider) outwaited() bool {
 func misaddressed(a fleet.Assignment, h Host) bool {
 	return a.TLS != nil && h.Address != "" && !goodFor(a.TLS, []string{h.Address})
 }
+
+const unmirrored = "the cluster had no mirror, so the rebuild has not recovered its data: delete it with --skip-final-snapshot, and create it again"
+
+// blockOnLost reports a shard that etcd no longer has.
+func (d *decider) blockOnLost(shard int) {
+	if d.status.DataOrigin == spec.DataUnmirrored {
+		d.block(unmirrored)
+	} else {
+		d.block("etcd has lost shard %d: see `redoubt recover`", shard)
+	}
+}
+
+// adoptRecovered is called for a shard that exists. The data of a cluster without a mirror may have been copied here
+// and recovered after all.
+func (d *decider) adoptRecovered() {
+	if d.status.DataOrigin == spec.DataUnmirrored {
+		d.status.DataOrigin = spec.DataAdopted
+	}
+}

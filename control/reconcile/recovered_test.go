@@ -67,3 +67,13 @@ func TestRegisteredNodeThatFailsItsProbeGetsANewCertificate(t *testing.T) {
 		t.Errorf("actions %s", got)
 	}
 }
+
+func TestUnmirroredClusterIsNotToldToRecover(t *testing.T) {
+	rebuilt := func(in *Input) { in.Cluster.Status.DataOrigin = spec.DataUnmirrored }
+	if got := Decide(scene(1, rebuilt, func(in *Input) { in.Shards[0] = Shard{} })).Status; got.Reason != unmirrored || got.DataOrigin != spec.DataUnmirrored {
+		t.Errorf("without data: %+v", got)
+	}
+	if got := Decide(scene(1, rebuilt)).Status; got.Reason != "" || got.DataOrigin != spec.DataAdopted {
+		t.Errorf("with data: %+v", got)
+	}
+}

@@ -28,6 +28,9 @@ func (s *state) relocate(master *masterkey.Keys, fromMirror bool, mirrors map[st
 		if c.Deleting != nil {
 			c.status.DataOrigin = spec.DataFound // the deletion was not meant for the objects in this bucket
 			c.Status = []byte(encode(c.status))
+		} else if neverPaired && mirrors[c.Spec.Name] == nil && c.status.ObservedVersion > 0 && c.status.DataOrigin != spec.DataFound { // which protects data from a deletion
+			c.status.DataOrigin = spec.DataUnmirrored
+			c.Status = []byte(encode(c.status))
 		}
 		s.Keys[clustersPrefix+c.Spec.Name] = store.PutCluster(c.Resource).ValueBytes()
 	}
