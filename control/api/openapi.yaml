@@ -983,7 +983,7 @@ components:
         log_retention: {type: string, description: "The effective `log-retention` parameter"}
         resharding: {$ref: "#/components/schemas/ReshardingStatus", description: "Absent unless a resharding is in progress"}
         spreading_primaries: {type: boolean, description: "Nodes have changed, and the primaries are still to be spread over hosts and zones"}
-        data_origin: {type: string, enum: [created, found, adopted], description: "`found`: the data existed before the cluster, and deleting the cluster keeps it. It becomes `adopted` if the creation succeeds. Absent for clusters of earlier versions"}
+        data_origin: {type: string, enum: [created, found, adopted, unmirrored], description: "`found`: the data existed before the cluster, and deleting the cluster keeps it. It becomes `adopted` if the creation succeeds. `unmirrored`: the installation was rebuilt from mirrors, and this cluster had none. Absent for clusters of earlier versions"}
         region: {$ref: "#/components/schemas/RegionStatus", description: "Absent for a cluster without a mirror"}
     RegionStatus:
       type: object
@@ -1513,6 +1513,7 @@ components:
         version: {type: string}
         certificates_expire: {type: string, format: date-time}
         disks: {type: array, items: {$ref: "#/components/schemas/Disk"}}
+        clock_offset_seconds: {type: integer, description: "How far its clock was ahead of `checked`, or behind if negative. Absent if no difference was measured"}
     Disk:
       type: object
       properties:
@@ -1546,6 +1547,8 @@ components:
         reason: {type: string}
         description: {type: string}
         endpoint: {type: string}
+        url: {type: string, description: "The endpoint as a URL, without a login"}
+        ca_certificate: {type: string, description: "The CA that clients need, in PEM. In a pair of regions, it includes the other region's"}
         shards: {type: array, items: {$ref: "#/components/schemas/LiveShard"}}
         error: {type: string, description: "Why `shards` is missing"}
         resharding: {type: object, description: "As in the cluster's status"}
@@ -1575,6 +1578,7 @@ components:
         role: {type: string, description: "`primary`, `replica`, `loading`, `deposed` or `absent`"}
         version: {type: string}
         started: {$ref: "#/components/schemas/Time"}
+        max_clients: {type: integer, description: "Its effective `maxclients`. Absent without a report"}
         snapshotting: {type: boolean}
         snapshot_error: {type: string}
         report: {$ref: "#/components/schemas/NodeReport"}

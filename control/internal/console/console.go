@@ -44,7 +44,7 @@ func Serve(w http.ResponseWriter, r *http.Request) bool {
 	if name == "" {
 		name = "index.html"
 	}
-	b, err := files.ReadFile("files/" + name)
+	b, err := content(name)
 	if err != nil {
 		return false
 	}
@@ -58,4 +58,11 @@ func Serve(w http.ResponseWriter, r *http.Request) bool {
 	h.Set("ETag", fmt.Sprintf(`"%x"`, sha256.Sum256(b)))
 	http.ServeContent(w, r, name, time.Time{}, bytes.NewReader(b))
 	return true
+}
+
+func content(name string) ([]byte, error) {
+	if name == "runbooks.html" {
+		return runbooksPage(), nil
+	}
+	return files.ReadFile("files/" + name)
 }

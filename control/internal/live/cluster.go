@@ -17,6 +17,8 @@ type Cluster struct {
 	Reason   string     `json:"reason,omitempty"`
 	About    string     `json:"description,omitempty"`
 	Endpoint string     `json:"endpoint,omitempty"`
+	URL      string     `json:"url,omitempty"`
+	CA       string     `json:"ca_certificate,omitempty"` // with that of the other region
 	Shards   []Shard    `json:"shards"`
 	Error    string     `json:"error,omitempty"` // why there are no shards
 
@@ -31,6 +33,14 @@ func (c *Cluster) Expect(asked *spec.Cluster, status json.RawMessage) {
 	st := spec.ClusterStatus{Status: spec.Creating}
 	_ = json.Unmarshal(status, &st) // absent at first
 	c.Status, c.Reason, c.About, c.Endpoint = st.Status, st.Reason, asked.Description, addressOf(st.ClusterEndpoint)
+	if c.CA = st.CACertificate; c.CA != "" && st.Region != nil {
+		c.CA += st.Region.PeerCACertificate
+	}
+	if c.Endpoint != "" {
+		if c.URL = "redis://" + c.Endpoint; asked.TLSEnabled {
+			c.URL = "rediss://" + c.Endpoint
+		}
+	}
 	c.Shards, c.Resharding, c.Upgrade = slices.Clone(c.Shards), st.Resharding, st.Upgrade
 	for i := range c.Shards {
 		s := &c.Shards[i]

@@ -38,6 +38,7 @@ type Node struct {
 	Role          string          `json:"role"` // primary, replica, loading, deposed or absent
 	Version       string          `json:"version"`
 	Started       time.Time       `json:"started,omitzero"`
+	MaxClients    int64           `json:"max_clients,omitempty"`
 	Snapshotting  bool            `json:"snapshotting,omitempty"`
 	SnapshotError string          `json:"snapshot_error,omitempty"`
 	Report        *insight.Report `json:"report,omitempty"`
@@ -121,12 +122,15 @@ func (c *viewed) readFigures(ctx context.Context) ([]Shard, error) {
 	}
 	sharded, asked := l.shards[0].Membership != nil, time.Now()
 	answers := c.observer.Ask(ctx, l.nodes, func(n etcdfence.NodeInfo) insight.Question {
-		return insight.Question{Slots: sharded && n.Role == "primary", Indexes: n.Role == "primary"}
+		return insight.Question{Vitals: true, Slots: sharded && n.Role == "primary", Indexes: n.Role == "primary"}
 	})
 	shards := changeNodes(l.shards, func(n *Node) {
 		if a := answers[0]; a.Err != nil {
 			n.Error = a.Err.Error()
 		} else {
+			if a.Vitals != nil {
+				n.MaxClients, a.Vitals = a.Vitals.MaxClients, nil
+			}
 			n.Report = &a.Report
 		}
 		answers = answers[1:]

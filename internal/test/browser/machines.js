@@ -1,12 +1,22 @@
 // The console of three servers, while a voter stops and returns.
 const assert = require('node:assert/strict');
-const { endpoints, run } = require('./dev');
+const fs = require('node:fs');
+const { api, endpoints, run } = require('./dev');
 const { complaints, look, named, press, see, visit } = require('./page');
 
 let page;
 
 const signal = name => process.env.VOTER_PIDS.split(' ').forEach(pid => process.kill(Number(pid), name));
 const openMachines = () => page.getByRole('link', { name: 'Machines' }).click();
+
+// The age stands apart from the text, and the link opens the condition's own runbook.
+async function checkCondition(condition) {
+  const gap = await condition.evaluate(c => c.querySelector('time').getBoundingClientRect().left - c.firstChild.getBoundingClientRect().right);
+  assert.ok(gap > 0, 'the age is inside the text');
+  const [runbook] = await Promise.all([page.waitForEvent('popup'), condition.getByRole('link', { name: 'Runbook' }).click()]);
+  assert.match(await runbook.innerText(':target li:first-child'), /On MACHINE, run systemctl start redoubt-server/);
+  await runbook.close();
+}
 
 const steps = {
   async 'all machines are ready'() {
@@ -17,12 +27,25 @@ const steps = {
     await look('machines');
   },
 
+  async 'the overview says how to connect'() {
+    await press('c');
+    await page.click('.cluster[href="#/shop"]');
+    const { cluster_endpoint: at, ca_certificate: ca } = (await api('GET', 'clusters/shop')).status;
+    await see(named('Connection'), `rediss://${at.address}:${at.port}`);
+    await see('.tiles', /limit \S+ per node/);
+    const [download] = await Promise.all([page.waitForEvent('download'), page.getByRole('link', { name: 'shop-ca.pem' }).click()]);
+    assert.equal(fs.readFileSync(await download.path(), 'utf8'), ca);
+    await look('connection');
+    await openMachines();
+  },
+
   async 'a voter stops'() {
     signal('SIGSTOP');
     try {
       await see(named('Machine c'), /^cwarning.*Statusdown/);
       await see(named('Health'), /MachineDown voter c does not answer.*redoubt server remove c/);
       await look('voter-down');
+      await checkCondition(page.locator(named('Health') + ' .condition', { hasText: 'voter c does not answer' }));
       await press('c');
       await see(named('Installation'), 'voter c does not answer');
       await see('.cluster', /shop.*Commands\/s/);

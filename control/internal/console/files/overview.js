@@ -2,6 +2,7 @@
 
 import { chart, timesOf } from './chart.js';
 import { commandsByName } from './commands.js';
+import { clientLimit, connection } from './connection.js';
 import { h, redraw } from './dom.js';
 import { isPrimary, sum } from './figures.js';
 import { bytes, count, date, percent, plural, seconds } from './format.js';
@@ -26,7 +27,8 @@ export function overview(f) {
       ['Hit rate', percent(hitRate(f.current('hits', sum), f.current('misses', sum))), `${count(f.current('evicted', sum))} evictions/s`],
       ['Commit latency, p99', seconds(f.current('commit_p99', Math.max)), `median ${seconds(f.current('commit_p50', Math.max))}`],
       ['Data', bytes(f.current('data_bytes', sum, isPrimary)), plural(f.current('keys', sum, isPrimary), 'key')],
-      ['Clients', count(f.current('clients', sum)), 'on all nodes']),
+      ['Clients', count(f.current('clients', sum)), clientLimit(f.cluster)]),
+    connection(f.cluster),
     h('div.stack', migrations(f.cluster)),
     f.sharded && shardTable(f),
     chosenShards(f).map(s => shard(f, s)),
