@@ -164,7 +164,7 @@ func (s subject) checkNode(c Cluster, n Node) {
 	default:
 		v = *a.Vitals
 	}
-	if v.StoreError != "" || n.ObjectStorage == "away" {
+	if (v.StoreError != "" || n.ObjectStorage == "away") && s.isOutage(v.StoreErrorFor) {
 		s.add(condition.BucketUnreachable, critical, "%s cannot access the bucket: %s", n.ID, cmp.Or(v.StoreError, "its requests fail"))
 	}
 	if v.Lag > condition.MaxReplicaLag && n.Role == "replica" && !planned {

@@ -206,3 +206,10 @@ func (s subject) reportUnmirrored(c Cluster) {
 	s.advise(condition.NoPrimary, critical, "the cluster has no data here, because it had no mirror when the installation was rebuilt from this bucket",
 		advice+"`redoubt cluster delete {cluster} --skip-final-snapshot --wait`, and `redoubt cluster create {cluster} --acl-name "+c.Spec.ACLName+"` with its other settings.")
 }
+
+// isOutage tells an outage of the bucket from a node's retries on one unreadable object. An older node does not say
+// how long its requests have failed.
+func (s subject) isOutage(failingFor time.Duration) bool {
+	return failingFor == 0 || failingFor >= condition.StoreErrorGrace ||
+		slices.ContainsFunc(s.machines, func(m Machine) bool { return m.Vitals != nil && m.Vitals.BucketError != "" })
+}

@@ -45,6 +45,10 @@ func (f *fixture) finalizesIn(d time.Duration) {
 	f.cluster.Nodes[0].Reads, f.replica.Reads = level.Newest, level.Newest
 }
 
+func (f *fixture) storeFails(d time.Duration) {
+	f.cluster.Nodes[0].ObjectStorage, f.primary.Vitals.StoreError, f.primary.Vitals.StoreErrorFor = "away", "x", d
+}
+
 func (f *fixture) rebuiltWithoutMirror() {
 	f.cluster.Status.DataOrigin, f.cluster.Status.Reason, f.shard.Leader, f.cluster.Nodes = spec.DataUnmirrored, "x", nil, nil
 }
@@ -79,6 +83,10 @@ var _ = register([]deriveCase{
 	{"heartbeat in an outage", "critical BucketUnreachable a", func(f *fixture) {
 		f.machine.Vitals.HeartbeatFailingFor, f.machine.Vitals.BucketError = time.Minute, "x"
 	}},
+
+	{"node retries a request", "", func(f *fixture) { f.storeFails(time.Second) }},
+	{"node's requests keep failing", "critical BucketUnreachable shop", func(f *fixture) { f.storeFails(time.Minute) }},
+	{"server confirms an outage", "critical BucketUnreachable a, critical BucketUnreachable shop", func(f *fixture) { f.storeFails(time.Second); f.machine.Vitals.BucketError = "x" }},
 
 	{"working snapshot", "", func(f *fixture) {
 		f.machine.Vitals.Snapshots, f.replica.Snapshotting = []SnapshotProcess{{Idle: time.Minute}}, now.Add(-time.Hour)

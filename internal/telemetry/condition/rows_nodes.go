@@ -14,6 +14,7 @@ var nodeRows = []Row{
 			"On each of those machines that is down, run `systemctl start redoubt-server`.",
 			"If a node is loading, wait for it. It needs [the bucket](#bucketunreachable) and [the master key](disaster-recovery.md#the-encryption-key-is-unavailable).",
 			"If a node keeps exiting, read `/var/lib/redoubt-server/agent/nodes/NODE/log` on its machine, and [look up the error](disaster-recovery.md#find-your-runbook).",
+			"If the installation was rebuilt from mirrors and this cluster had none, there is no data to recover. Delete the cluster and create it again, with the commands that `redoubt status` prints.",
 		},
 		Done:   "`redoubt status` no longer shows `NoPrimary`, and a write succeeds.",
 		ByHand: "Start the shard's nodes. If they are running, their logs show what they are waiting for.",
@@ -34,9 +35,10 @@ var nodeRows = []Row{
 		Done: "`redoubt status` no longer shows `SlotsUnserved`.",
 	},
 	{
-		Code:   ReplicaMissing,
-		Area:   AreaNodes,
-		Levels: []Level{{Severity: Warning, When: "A shard has fewer loaded replicas than it should have."}},
+		Code: ReplicaMissing,
+		Area: AreaNodes,
+		Levels: []Level{{Severity: Warning, When: "A shard has fewer loaded replicas than it should have. A node that is restarted or added on request may take " +
+			Span(NodeRestartTime) + ", plus " + Span(LoadTimePerGiB) + " for each GiB of its memory."}},
 		Impact: "Nothing yet, and no data is at risk. Without any replica, a failover has to wait for a node to load.",
 		Advice: "The control plane replaces failed nodes if a machine has room. `redoubt cluster show {cluster}` shows its progress. To add replicas, run `redoubt cluster update {cluster} --num-replicas-per-shard N`.",
 		Steps: []string{

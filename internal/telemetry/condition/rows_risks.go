@@ -26,6 +26,9 @@ const (
 	RollbackNotice = 3 * day
 )
 
+// StoreErrorGrace is how long a node's requests to the bucket may fail while those of the servers succeed.
+const StoreErrorGrace = 15 * time.Second
+
 // The usual times of planned work, during which the absence of a server or node is not reported.
 const (
 	ServerRestartTime = time.Minute

@@ -7,7 +7,7 @@ var storageRows = []Row{
 	{
 		Code:   BucketUnreachable,
 		Area:   AreaStore,
-		Levels: []Level{{Severity: Critical, When: "The requests of a server or a node to the bucket fail."}},
+		Levels: []Level{{Severity: Critical, When: "A server cannot read the bucket, or the requests of a node have failed for " + Span(StoreErrorGrace) + "."}},
 		Impact: "Nothing at first. Writes fail with `-LOGFULL` once the log head is full, and no node can start. No acknowledged write is lost.",
 		Advice: "Do not restart nodes. Check the network, the bucket's policy and the access keys. To replace the keys, run `redoubt server set --access-keys FILE`.",
 		Steps: []string{
