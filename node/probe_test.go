@@ -272,6 +272,18 @@ func TestProbeNeedsAKeyAndRunsNoCommand(t *testing.T) {
 	}
 }
 
+func TestProbeIsNotConfusedWithAClient(t *testing.T) {
+	t.Parallel()
+	nc, err := tls.Dial("tcp", startProbed(t, nil).secure.Addr, &tls.Config{ServerName: "redoubt-admission.invalid", InsecureSkipVerify: true})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer nc.Close()
+	if got := say(t, nc, "PING"); got != "+PONG" {
+		t.Error(got)
+	}
+}
+
 // foreignPort runs another program's port until the test ends.
 func foreignPort(t *testing.T, handle func(net.Conn)) string {
 	ln, err := net.Listen("tcp", "127.0.0.1:0")

@@ -9,7 +9,11 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/redis/go-redis/v9"
+
+	"github.com/redoubtdb/redoubt/internal/telemetry/condition"
 	"github.com/redoubtdb/redoubt/internal/test/cluster"
+	"github.com/redoubtdb/redoubt/internal/test/runbooks"
 	"github.com/redoubtdb/redoubt/internal/test/stores"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 )
@@ -51,4 +55,19 @@ func TestProbesOfAServer(t *testing.T) {
 	must(t, err)
 	contains(t, string(page), `cluster="shop",path="endpoint",result="ok"`, `cluster="shop",path="primary",result="ok"`,
 		`cluster="cache",path="endpoint",result="down"`, `redoubt_probe_duration_seconds_count{cluster="shop"`)
+}
+
+func TestDrillWritesRefused(t *testing.T) {
+	testenv.Exhaustive(t)
+	m := newMachine(t, "a", testenv.Redoubt(t))
+	m.Start(m.InitArgs(stores.StartVersityGW(t))...).AwaitReady()
+	app := m.createShop("--num-replicas-per-shard", "0")
+	c := redis.NewClient(app.options)
+	defer c.Close()
+	must(t, c.Do(t.Context(), "CLIENT", "PAUSE", 3_600_000, "WRITE").Err())
+	d := runbooks.Await(t, m.Command, condition.WritesRefused)
+	contains(t, d.Seen.Message, "clients are paused")
+	d.Do("CLIENT UNPAUSE", func() { must(t, c.ClientUnpause(t.Context()).Err()) })
+	d.Finish()
+	app.write(m)
 }

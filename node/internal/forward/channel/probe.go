@@ -22,10 +22,10 @@ import (
 //
 // A probe also offers Protocol, which an older node selects. So that node is recognized, and logs no failed handshake.
 const (
-	probePrefix = "redoubt-admission"
+	probePrefix = "redoubt-admission/" // with a slash, which no server name in a client's hello has
 	// probeByKey asks the server to show its key of the channel, and probeByCertificate the certificate that clients get.
-	probeByKey         = probePrefix + "/1"
-	probeByCertificate = probePrefix + "-tls/1"
+	probeByKey         = probePrefix + "1"
+	probeByCertificate = probePrefix + "tls-1"
 
 	maxProbeMessage = 4 << 10
 )
