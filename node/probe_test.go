@@ -347,7 +347,7 @@ func TestProbeFollowsAPlannedFailover(t *testing.T) {
 func TestProbeCost(t *testing.T) {
 	testenv.Measurement(t)
 	const rounds, pause = 30, 10 * time.Second / 20
-	p := startProbed(t, nil)
+	p := startProbed(t, func(cfg *Config) { cfg.TLS.LookEvery = time.Hour })
 	cpuTime := func() time.Duration {
 		var r syscall.Rusage
 		syscall.Getrusage(syscall.RUSAGE_SELF, &r)

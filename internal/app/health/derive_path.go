@@ -6,6 +6,7 @@ import (
 	"net"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/redoubtdb/redoubt/control/spec"
 	"github.com/redoubtdb/redoubt/control/wire"
@@ -155,29 +156,37 @@ func (s subject) explainSilence(n Node) {
 	})
 }
 
-// checkReachable returns false if no machine reaches a primary. In cluster mode, clients connect to the primary
+// checkReachable returns false if no machine is known to reach a primary that has failed a probe.
+// In cluster mode, clients connect to the primary
 // themselves, so its own machine does not count against two others.
 func (s subject) checkReachable(c Cluster, primary Node, witnesses []witness) bool {
 	host, _, _ := net.SplitHostPort(primary.Address) // a malformed one is no machine's
 	who := "no machine"
-	var longest insight.Verdict
+	var longest probe.Result
+	var reached []time.Duration // how long ago
 	for _, w := range witnesses {
-		switch v := w.of(primary); {
-		case v.Outcome == insight.Down:
-			if v.For >= longest.For {
-				longest = v
+		switch r := w.Primaries[primary.Shard]; {
+		case r.Node != primary.ID || r.Outcome == "":
+		case r.Outcome == insight.Down:
+			if r.For >= longest.For {
+				longest = r
 			}
 		case c.Spec.ClusterMode == spec.ModeEnabled && w.address == host && len(witnesses) > 2:
 			who = "no other machine"
-		case v.Outcome != "":
-			return true
+		default:
+			reached = append(reached, r.Age)
 		}
 	}
-	if lasts(longest) {
+	switch {
+	case longest.Outcome == "":
+		return true
+	case len(reached) > 0: // a success from before the failure began does not say whose fault that is
+		return slices.Min(reached) <= longest.Age+longest.For
+	case lasts(longest.Verdict):
 		s.explainSilence(primary)
 		s.add(condition.PrimaryUnreachable, critical, "%s reaches %s, the primary of %s: %s", who, primary.ID, s.part, longest.Detail)
 	}
-	return longest.Outcome == ""
+	return false
 }
 
 // checkServedCertificates reports the first certificate that clients reject. One machine alone that disputes its dates

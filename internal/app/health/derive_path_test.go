@@ -86,6 +86,10 @@ func pathCases() []deriveCase {
 		{"relay full", "warning EndpointDown bshop", func(f *fixture) { f.probing("b", insight.RelayFull, fine) }},
 		{"no relay", "critical EndpointDown ashop, critical EndpointDown bshop, critical EndpointDown cshop", func(f *fixture) { f.probing("abc", down, fine) }},
 		{"packet filter", "critical PrimaryUnreachable shop", func(f *fixture) { *f.probing("abc", cutOff, down).primary = silent }},
+		{"packet filter that one machine has yet to meet", "", func(f *fixture) {
+			earlier := probe.Result{Verdict: insight.Verdict{Outcome: fine}, Node: "primary", Age: probe.Every}
+			f.probing("bc", cutOff, down).machine.Vitals.Probes.Clusters["shop"].Primaries[0] = earlier
+		}},
 		{"former primary", "", func(f *fixture) {
 			f.probing("abc", cutOff, down)
 			f.shard.Leader.ID, f.cluster.Nodes[0].ID = "next", "next"
