@@ -1,5 +1,6 @@
-# Prometheus rules for Redoubt. docs/operating/monitoring.md explains how to install them and has a
-# runbook for each alert.
+# Generated from the table of conditions: go test ./internal/telemetry/condition -update
+#
+# Prometheus rules for Redoubt. docs/operating/monitoring.md explains how to install them.
 #
 # Scrape job names must contain "redoubt", and the metrics must keep their own cluster and node
 # labels. An optional namespace label distinguishes clusters that have the same name.
@@ -27,38 +28,196 @@ groups:
             redoubt_dataset_bytes * on (job, instance, cluster, node) group_left (shard) (redoubt:role == 1)
           )
 
-      # Every `redoubt server` exports the conditions of the whole installation.
       - alert: RedoubtHealthCritical
-        expr: group by (namespace, code, cluster, machine) (redoubt_health_conditions{severity="critical"})
+        expr: |
+          group by (namespace, code, cluster, machine) (redoubt_health_conditions{severity="critical"})
         for: 30s
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.code }}: {{ or $labels.cluster $labels.machine `the installation` }} needs attention"
-          description: >-
-            Run `redoubt status` on a server, and follow its advice.
-          runbook: docs/operating/monitoring.md#redoubthealthcritical
+          description: "Run `redoubt status` on a server, and follow its advice."
+          runbook: "docs/operating/runbooks.md#{{ $labels.code | toLower }}"
 
       - alert: RedoubtHealthDegraded
-        expr: group by (namespace, code, cluster, machine) (redoubt_health_conditions{severity!="critical"})
+        expr: |
+          group by (namespace, code, cluster, machine) (redoubt_health_conditions{severity!="critical"})
         for: 2m
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.code }}: {{ or $labels.cluster $labels.machine `the installation` }} needs attention"
-          description: >-
-            Run `redoubt status` on a server, and follow its advice.
-          runbook: docs/operating/monitoring.md#redoubthealthdegraded
+          description: "Run `redoubt status` on a server, and follow its advice."
+          runbook: "docs/operating/runbooks.md#{{ $labels.code | toLower }}"
 
       - alert: RedoubtEtcdDiskSlow
-        expr: histogram_quantile(0.99, rate(etcd_disk_wal_fsync_duration_seconds_bucket{job=~".*redoubt.*"}[5m])) > 0.05
+        expr: |
+          histogram_quantile(0.99, rate(etcd_disk_wal_fsync_duration_seconds_bucket{job=~".*redoubt.*"}[5m])) > 0.05
         for: 10m
         labels: {severity: warning}
         annotations:
           summary: "The p99 fsync time of etcd at {{ $labels.instance }} is {{ $value | humanizeDuration }}"
-          description: >-
-            Every write waits for etcd's disks. Give etcd a dedicated SSD.
-          runbook: docs/operating/monitoring.md#redoubtetcddiskslow
+          description: "Every write waits for etcd's disks. Give etcd a dedicated SSD."
+          runbook: "docs/operating/runbooks.md#diskslow"
 
-      # If the other shards own all slots, this one was removed or has not joined yet.
+      - alert: RedoubtEtcdMembersDiffer
+        expr: |
+          redoubt_etcd_members_differ > 0 or redoubt_control_etcd_members_differ > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "etcd's members have different data, as seen by {{ $labels.instance }}"
+          description: "`redoubt doctor` prints their hashes. Replace the member that differs from the others."
+          runbook: "docs/operating/runbooks.md#etcdmembersdiffer"
+
+      - alert: RedoubtEtcdFull
+        expr: |
+          redoubt_etcd_full == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "etcd has no space for the log of {{ $labels.cluster }}"
+          description: "Do not restart the primary. Raise `etcd-quota` in server.yaml, on one machine at a time. With your own etcd, raise `--quota-backend-bytes`, defragment it and disarm its alarm."
+          runbook: "docs/operating/runbooks.md#etcdspace"
+
+      - alert: RedoubtEtcdFilling
+        expr: |
+          redoubt_etcd_used_bytes / (redoubt_etcd_quota_bytes > 0) > 0.5
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "etcd for {{ $labels.cluster }} is {{ $value | humanizePercentage }} full"
+          description: "Check that the log is being uploaded to object storage and that no other program uses this etcd. The quota should be at least four times the sum of all head limits."
+          runbook: "docs/operating/runbooks.md#etcdspace"
+
+      - alert: RedoubtEtcdErrors
+        expr: |
+          sum without (op) (rate(redoubt_etcd_errors_total[2m])) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Node {{ $labels.node }} of {{ $labels.cluster }} has failing etcd requests"
+          description: "Run `redoubt doctor` on the node's machine to find the member that does not answer, and restore it."
+          runbook: "docs/operating/runbooks.md#etcderrors"
+
+      - alert: RedoubtCommitsSlow
+        expr: |
+          histogram_quantile(0.99, rate(redoubt_commit_latency_seconds_bucket[5m])) > 0.1
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "The p99 commit latency on node {{ $labels.node }} of {{ $labels.cluster }} is {{ $value | humanizeDuration }}"
+          description: "Check etcd's disks with `redoubt doctor`, then the network between its members. Writes over 1 MiB also wait for object storage."
+          runbook: "docs/operating/runbooks.md#commitsslow"
+
+      - alert: RedoubtTargetDown
+        expr: |
+          up{job=~".*redoubt.*"} == 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "Prometheus cannot scrape {{ $labels.instance }}"
+          description: "If the process has exited, read the end of its log and restart it. If it is running, check the target's error in Prometheus. Remote scrapes need the token from `--metrics-token-file`."
+          runbook: "docs/operating/runbooks.md#targetdown"
+
+      - alert: RedoubtCertificateExpired
+        expr: |
+          redoubt_tls_certificate_not_after_seconds < time()
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "The TLS certificate of node {{ $labels.node }} of {{ $labels.cluster }} has expired"
+          description: "Clients cannot connect. Replace the certificate files, or check the control plane that issues them."
+          runbook: "docs/operating/runbooks.md#certificateexpiring"
+
+      - alert: RedoubtCertificateExpiring
+        expr: |
+          redoubt_tls_certificate_not_after_seconds - time() < 1209600
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "The TLS certificate of node {{ $labels.node }} of {{ $labels.cluster }} expires within 14 days"
+          description: "Replace the certificate files. The node reloads them without a restart. If a control plane issues them, check that it and the host's agent are running."
+          runbook: "docs/operating/runbooks.md#certificateexpiring"
+
+      - alert: RedoubtCertificateNotRenewed
+        expr: |
+          redoubt_certificate_not_after_seconds - time()
+            < clamp_max((redoubt_certificate_not_after_seconds - redoubt_certificate_not_before_seconds) / 4, 1209600)
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "The certificate {{ $labels.certificate }} ({{ $labels.name }}) on {{ $labels.instance }} expires in {{ $value | humanizeDuration }}"
+          description: "Replace the file; no restart is needed. If Redoubt issues the certificate, the log of the control plane or the server says why it was not renewed."
+          runbook: "docs/operating/runbooks.md#certificateexpiring"
+
+      - alert: RedoubtTokenExpiring
+        expr: |
+          redoubt_control_token_expires_seconds - time()
+            < clamp_max((redoubt_control_token_expires_seconds - redoubt_control_token_created_seconds > 25 * 3600) / 4, 1209600)
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "API token {{ $labels.token }} ({{ $labels.role }}) expires in {{ $value | humanizeDuration }}"
+          description: "Find it with `redoubt token ls`. If it expires only when unused, any request with it renews it. Otherwise replace it. Revoke it if it is no longer needed."
+          runbook: "docs/operating/runbooks.md#tokenexpiring"
+
+      - alert: RedoubtControlStateNotSaved
+        expr: |
+          time() - redoubt_control_state_saved_seconds > 420 unless redoubt_control_state_halted == 1
+        for: 3m
+        labels: {severity: warning}
+        annotations:
+          summary: "Control plane {{ $labels.instance }} cannot save its state to the bucket"
+          description: "A recovery from a lost etcd would undo recent changes and revocations. The control plane's log has the cause."
+          runbook: "docs/operating/runbooks.md#controlstatenotsaved"
+
+      - alert: RedoubtControlPlaneHalted
+        expr: |
+          redoubt_control_state_halted == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "Control plane {{ $labels.instance }} is halted, because etcd does not match its state in the bucket"
+          description: "Leave the nodes running. If etcd was lost or restored from a backup, run `redoubt recover --all`."
+          runbook: "docs/operating/runbooks.md#controlplanehalted"
+
+      - alert: RedoubtControlJobsFailing
+        expr: |
+          increase(redoubt_control_jobs_total{result="failed"}[15m]) > 0
+        for: 20m
+        labels: {severity: warning}
+        annotations:
+          summary: "Control plane jobs of kind {{ $labels.kind }} keep failing at {{ $labels.instance }}"
+          description: "Read the control plane's log. Check its access to the bucket, its memory and its temporary disk space."
+          runbook: "docs/operating/runbooks.md#controljobsfailing"
+
+      - alert: RedoubtAuditEventsDropped
+        expr: |
+          increase(redoubt_audit_dropped_total[15m]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} dropped audit events"
+          description: "Check that the audit destinations are writable, and look for a flood of failed logins."
+          runbook: "docs/operating/runbooks.md#auditeventsdropped"
+
+      - alert: RedoubtAgentUnregistered
+        expr: |
+          redoubt_agent_registered == 0
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "The agent at {{ $labels.instance }} is not registered in etcd"
+          description: "The control plane considers this host lost. Read the agent's log, and check its connection to etcd and its certificate."
+          runbook: "docs/operating/runbooks.md#agentdown"
+
+      - alert: RedoubtClusterNotAvailable
+        expr: |
+          group by (namespace, cluster) (redoubt_control_cluster_status{status!~"available|snapshotting"})
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "A control plane operation on {{ $labels.cluster }} is stuck or has failed"
+          description: "Run `redoubt operation ls` and `redoubt event ls` to see what it is waiting for. Often no host has enough capacity."
+          runbook: "docs/operating/runbooks.md#changeblocked"
+
       - alert: RedoubtNoPrimary
         expr: |
           group by (namespace, cluster, shard) (
@@ -70,12 +229,9 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "Shard {{ $labels.shard }} of {{ $labels.cluster }} has no primary"
-          description: >-
-            Writes are unavailable. Do not restart running nodes. Run `redoubt doctor`. If etcd has no
-            quorum, restore its members. If no node is running, start the nodes.
-          runbook: docs/operating/monitoring.md#redoubtnoprimary
+          description: "Writes are unavailable. Do not restart running nodes. Run `redoubt doctor`. If etcd has no quorum, restore its members. If no node is running, start the nodes."
+          runbook: "docs/operating/runbooks.md#noprimary"
 
-      # Also sees a shard whose targets have left service discovery. The range counts a moving slot at least once.
       - alert: RedoubtSlotsUnserved
         expr: |
           0 < 16384 - sum by (namespace, cluster) (max_over_time(redoubt:slots[2m])) < 16384
@@ -84,112 +240,18 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $value }} slots of {{ $labels.cluster }} have no primary"
-          description: >-
-            Requests for these slots fail. Run `redoubt doctor`, which names the shard, and start its nodes. If
-            doctor finds no problem, make Prometheus scrape every shard.
-          runbook: docs/operating/monitoring.md#redoubtslotsunserved
-
-      - alert: RedoubtStorageDamaged
-        expr: redoubt_scrub_damaged > 0 or redoubt_mirror_scrub_damaged > 0
-        labels: {severity: critical}
-        annotations:
-          summary: "The bucket or the mirror of {{ $labels.cluster }} has damage that is not repaired"
-          description: >-
-            Do not restart nodes before `redoubt doctor` has said whether the current data depends on it.
-          runbook: docs/operating/monitoring.md#redoubtstoragedamaged
-
-      - alert: RedoubtScrubOverdue
-        expr: redoubt_scrub_overdue > 0 or redoubt_mirror_scrub_overdue > 0
-        labels: {severity: warning}
-        annotations:
-          summary: "The bucket or the mirror of {{ $labels.cluster }} has not been verified in time"
-          description: >-
-            `redoubt status` shows the last error. If there is none, raise scrub-rate.
-          runbook: docs/operating/monitoring.md#redoubtscruboverdue
-
-      - alert: RedoubtEtcdMembersDiffer
-        expr: redoubt_etcd_members_differ > 0 or redoubt_control_etcd_members_differ > 0
-        labels: {severity: critical}
-        annotations:
-          summary: "etcd's members have different data, as seen by {{ $labels.instance }}"
-          description: >-
-            `redoubt doctor` prints their hashes. Replace the member that differs from the others.
-          runbook: docs/operating/monitoring.md#redoubtetcdmembersdiffer
-
-      - alert: RedoubtPrimaryDiffers
-        expr: max by (cluster) (redoubt_verify_primary_differs) > 0
-        labels: {severity: critical}
-        annotations:
-          summary: "The data in the memory of {{ $labels.cluster }} differs from its log, and a primary may be wrong"
-          description: >-
-            Do not restart nodes or fail over. Run `redoubt verify --cluster {{ $labels.cluster }}` to name the keys,
-            then choose the data to keep with `redoubt repair`.
-          runbook: docs/operating/monitoring.md#redoubtprimarydiffers
-
-      - alert: RedoubtVerificationOverdue
-        expr: max by (cluster) (redoubt_verify_overdue) > 0
-        for: 30m
-        labels: {severity: warning}
-        annotations:
-          summary: "The memory of {{ $labels.cluster }} has not been verified for two intervals"
-          description: >-
-            Run `redoubt status --cluster {{ $labels.cluster }}`, which shows why the last attempt gave no result.
-            Remove the cause, then run `redoubt verify --cluster {{ $labels.cluster }}`.
-          runbook: docs/operating/monitoring.md#redoubtverificationoverdue
-
-      - alert: RedoubtLogIncomplete
-        expr: redoubt_sealed_log_missing_entries > 0
-        labels: {severity: critical}
-        annotations:
-          summary: "Part of the log of {{ $labels.cluster }} is missing from object storage, as seen by node {{ $labels.node }}"
-          description: >-
-            Do not restart nodes: they could not load the data again. Stop whatever is deleting objects,
-            then run the `redoubt snapshot create --from-node` command that `redoubt status` prints.
-          runbook: docs/operating/monitoring.md#redoubtlogincomplete
+          description: "Requests for these slots fail. Run `redoubt doctor`, which names the shard, and start its nodes. If doctor finds no problem, make Prometheus scrape every shard."
+          runbook: "docs/operating/runbooks.md#slotsunserved"
 
       - alert: RedoubtWritesRefused
-        expr: rate(redoubt_error_replies_total{error=~"LOGFULL|OOM"}[2m]) > 0
+        expr: |
+          rate(redoubt_error_replies_total{error=~"LOGFULL|OOM"}[2m]) > 0
         for: 2m
         labels: {severity: critical}
         annotations:
           summary: "Node {{ $labels.node }} of {{ $labels.cluster }} is rejecting writes with {{ $labels.error }}"
-          description: >-
-            For OOM, raise `maxmemory` or delete keys. For LOGFULL, run `redoubt doctor`, then restore
-            access to object storage or free up space in etcd.
-          runbook: docs/operating/monitoring.md#redoubtwritesrefused
-
-      - alert: RedoubtEtcdFull
-        expr: redoubt_etcd_full == 1
-        for: 1m
-        labels: {severity: critical}
-        annotations:
-          summary: "etcd has no space for the log of {{ $labels.cluster }}"
-          description: >-
-            Do not restart the primary. Raise `etcd-quota` in server.yaml, on one machine at a time. With your
-            own etcd, raise `--quota-backend-bytes`, defragment it and disarm its alarm.
-          runbook: docs/operating/monitoring.md#redoubtetcdfull
-
-      - alert: RedoubtHeadFilling
-        expr: redoubt_head_bytes / redoubt_head_limit_bytes > 0.5
-        for: 2m
-        labels: {severity: critical}
-        annotations:
-          summary: "The log head on node {{ $labels.node }} of {{ $labels.cluster }} is {{ $value | humanizePercentage }} full"
-          description: >-
-            Writes fail when the log head is full. Restore access to object storage. If it is available but
-            too slow, raise `--segment-size` and `--head-limit`, or reduce the write load.
-          runbook: docs/operating/monitoring.md#redoubtheadfilling
-
-      - alert: RedoubtTargetDown
-        expr: up{job=~".*redoubt.*"} == 0
-        for: 1m
-        labels: {severity: warning}
-        annotations:
-          summary: "Prometheus cannot scrape {{ $labels.instance }}"
-          description: >-
-            If the process has exited, read the end of its log and restart it. If it is running, check the
-            target's error in Prometheus. Remote scrapes need the token from `--metrics-token-file`.
-          runbook: docs/operating/monitoring.md#redoubttargetdown
+          description: "For OOM, raise `maxmemory` or delete keys. For LOGFULL, run `redoubt doctor`, then restore access to object storage or free up space in etcd."
+          runbook: "docs/operating/runbooks.md#writesrefused"
 
       - alert: RedoubtNoReplica
         expr: |
@@ -199,10 +261,8 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Shard {{ $labels.shard }} of {{ $labels.cluster }} has no replica to fail over to"
-          description: >-
-            Start a node in another zone. No data is at risk, but a failover would have to wait for a node
-            to load. Silence this alert for single-node clusters.
-          runbook: docs/operating/monitoring.md#redoubtnoreplica
+          description: "Start a node in another zone. No data is at risk, but a failover would have to wait for a node to load. Silence this alert for single-node clusters."
+          runbook: "docs/operating/runbooks.md#replicamissing"
 
       - alert: RedoubtReplicaBehind
         expr: |
@@ -216,21 +276,39 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Node {{ $labels.node }} of {{ $labels.cluster }} is lagging behind the primary"
-          description: >-
-            Check the replica's connection to etcd and its CPU usage. Until it catches up, it serves stale
-            data and cannot take over.
-          runbook: docs/operating/monitoring.md#redoubtreplicabehind
+          description: "Check the replica's connection to etcd and its CPU usage. Until it catches up, it serves stale data and cannot take over."
+          runbook: "docs/operating/runbooks.md#replicabehind"
 
       - alert: RedoubtNodeLoading
-        expr: redoubt_role == -1
+        expr: |
+          redoubt_role == -1
         for: 15m
         labels: {severity: warning}
         annotations:
           summary: "Node {{ $labels.node }} of {{ $labels.cluster }} is still loading"
-          description: >-
-            Check the progress in `INFO persistence`. If there is none, the log says whether the node is
-            waiting for etcd, object storage or the master key. A new snapshot shortens later starts.
-          runbook: docs/operating/monitoring.md#redoubtnodeloading
+          description: "Check the progress in `INFO persistence`. If there is none, the log says whether the node is waiting for etcd, object storage or the master key. A new snapshot shortens later starts."
+          runbook: "docs/operating/runbooks.md#nodeloading"
+
+      - alert: RedoubtNodeCrashing
+        expr: |
+          sum without (state) (max_over_time(redoubt_agent_nodes{state=~"backing-off|failed"}[3m])) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "A node on the agent at {{ $labels.instance }} is crash looping"
+          description: "Read `nodes/NAME/log` in the agent's directory. Common causes are an invalid parameter, a port in use and too little memory."
+          runbook: "docs/operating/runbooks.md#nodecrashing"
+
+      - alert: RedoubtFailover
+        expr: |
+          count by (namespace, cluster, shard) (
+            max by (namespace, cluster, shard, node) (max_over_time(redoubt:role[10m])) == 1
+          ) > 1
+        labels: {severity: info}
+        annotations:
+          summary: "Shard {{ $labels.shard }} of {{ $labels.cluster }} failed over to a new primary"
+          description: "No acknowledged write was lost. If the failover was not planned, read the old primary's log."
+          runbook: "docs/operating/runbooks.md#failover"
 
       - alert: RedoubtPrimaryFlapping
         expr: |
@@ -240,82 +318,104 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Shard {{ $labels.shard }} of {{ $labels.cluster }} is failing over repeatedly"
-          description: >-
-            Primaries are losing their lease. Check for slow etcd disks (`redoubt doctor`), packet loss and
-            CPU starvation. On a slow network, raise `--lease-ttl`.
-          runbook: docs/operating/monitoring.md#redoubtprimaryflapping
-
-      - alert: RedoubtObjectStorageAway
-        expr: redoubt_object_storage_up == 0
-        for: 2m
-        labels: {severity: warning}
-        annotations:
-          summary: "Node {{ $labels.node }} of {{ $labels.cluster }} cannot access object storage"
-          description: >-
-            Do not restart nodes: they cannot load without object storage. Read `object_storage_error` in
-            `INFO redoubt`, and fix the network, credentials or bucket policy. Writes continue until the log
-            head is full.
-          runbook: docs/operating/monitoring.md#redoubtobjectstorageaway
-
-      - alert: RedoubtEtcdFilling
-        expr: redoubt_etcd_used_bytes / (redoubt_etcd_quota_bytes > 0) > 0.5
-        for: 5m
-        labels: {severity: warning}
-        annotations:
-          summary: "etcd for {{ $labels.cluster }} is {{ $value | humanizePercentage }} full"
-          description: >-
-            Check that the log is being uploaded to object storage and that no other program uses this etcd.
-            The quota should be at least four times the sum of all head limits.
-          runbook: docs/operating/monitoring.md#redoubtetcdfilling
-
-      - alert: RedoubtEtcdErrors
-        expr: sum without (op) (rate(redoubt_etcd_errors_total[2m])) > 0
-        for: 5m
-        labels: {severity: warning}
-        annotations:
-          summary: "Node {{ $labels.node }} of {{ $labels.cluster }} has failing etcd requests"
-          description: >-
-            Run `redoubt doctor` on the node's machine to find the member that does not answer, and restore
-            it.
-          runbook: docs/operating/monitoring.md#redoubtetcderrors
-
-      - alert: RedoubtCommitsSlow
-        expr: histogram_quantile(0.99, rate(redoubt_commit_latency_seconds_bucket[5m])) > 0.1
-        for: 10m
-        labels: {severity: warning}
-        annotations:
-          summary: "The p99 commit latency on node {{ $labels.node }} of {{ $labels.cluster }} is {{ $value | humanizeDuration }}"
-          description: >-
-            Check etcd's disks with `redoubt doctor`, then the network between its members. Writes over 1
-            MiB also wait for object storage.
-          runbook: docs/operating/monitoring.md#redoubtcommitsslow
+          description: "Primaries are losing their lease. Check for slow etcd disks (`redoubt doctor`), packet loss and CPU starvation. On a slow network, raise `--lease-ttl`."
+          runbook: "docs/operating/runbooks.md#primaryflapping"
 
       - alert: RedoubtMemoryFilling
-        expr: redoubt_dataset_bytes / (redoubt_maxmemory_bytes > 0) > 0.9 and redoubt_maxmemory_evicts == 0
+        expr: |
+          redoubt_dataset_bytes / (redoubt_maxmemory_bytes > 0) > 0.9 and redoubt_maxmemory_evicts == 0
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: "Node {{ $labels.node }} of {{ $labels.cluster }} is using {{ $value | humanizePercentage }} of maxmemory"
-          description: >-
-            Raise `maxmemory` on all nodes or delete keys before writes start to fail.
-          runbook: docs/operating/monitoring.md#redoubtmemoryfilling
+          description: "Raise `maxmemory` on all nodes or delete keys before writes start to fail."
+          runbook: "docs/operating/runbooks.md#memoryspace"
+
+      - alert: RedoubtClientsNearLimit
+        expr: |
+          redoubt_connected_clients / redoubt_max_clients > 0.9
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Node {{ $labels.node }} of {{ $labels.cluster }} is using {{ $value | humanizePercentage }} of maxclients"
+          description: "Look for leaked connections with `CLIENT LIST`, or raise `maxclients` and the open file limit."
+          runbook: "docs/operating/runbooks.md#clientsnearlimit"
+
+      - alert: RedoubtConnectionsNotResumed
+        expr: |
+          sum by (cluster, reason) (increase(redoubt_forwarded_closed_total{reason!~"session_state|client_gone"}[10m])) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "Forwarded connections were closed instead of resumed ({{ $labels.reason }}){{ with $labels.cluster }} in {{ . }}{{ end }}"
+          description: "Their clients may have repeated a write or lost a reply."
+          runbook: "docs/operating/runbooks.md#connectionsnotresumed"
+
+      - alert: RedoubtScriptBlocksNode
+        expr: |
+          redoubt_slow_script_seconds > 15
+        labels: {severity: critical}
+        annotations:
+          summary: "Script {{ $labels.script }} has blocked node {{ $labels.node }} of {{ $labels.cluster }} for {{ $value | humanizeDuration }}"
+          description: "Send `SCRIPT KILL` or `FUNCTION KILL` to the node, which rolls back the script's writes. `redoubt status` names its client."
+          runbook: "docs/operating/runbooks.md#scriptblocksnode"
+
+      - alert: RedoubtPrimaryDiffers
+        expr: |
+          max by (cluster) (redoubt_verify_primary_differs) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "The data in the memory of {{ $labels.cluster }} differs from its log, and a primary may be wrong"
+          description: "Do not restart nodes or fail over. Run `redoubt verify --cluster {{ $labels.cluster }}` to name the keys, then choose the data to keep with `redoubt repair`."
+          runbook: "docs/operating/runbooks.md#memorydiffers"
+
+      - alert: RedoubtNodeQuarantined
+        expr: |
+          redoubt_quarantined == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "Node {{ $labels.node }} of {{ $labels.cluster }} neither serves nor leads, because its data and the log disagree"
+          description: "Do not restart the primary. `redoubt status` shows whether the node waits for `redoubt repair`."
+          runbook: "docs/operating/runbooks.md#nodequarantined"
+
+      - alert: RedoubtVerificationOverdue
+        expr: |
+          max by (cluster) (redoubt_verify_overdue) > 0
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: "The memory of {{ $labels.cluster }} has not been verified for two intervals"
+          description: "Run `redoubt status --cluster {{ $labels.cluster }}`, which shows why the last attempt gave no result. Remove the cause, then run `redoubt verify --cluster {{ $labels.cluster }}`."
+          runbook: "docs/operating/runbooks.md#verificationoverdue"
 
       - alert: RedoubtShardsUnbalanced
         expr: |
           redoubt:dataset_bytes > on (namespace, cluster) group_left ()
             1.25 * avg by (namespace, cluster) (redoubt:dataset_bytes and redoubt:slots > 0)
           and redoubt:dataset_bytes > on (namespace, cluster) group_left ()
-            64 * 2^20 + avg by (namespace, cluster) (redoubt:dataset_bytes and redoubt:slots > 0)
+            67108864 + avg by (namespace, cluster) (redoubt:dataset_bytes and redoubt:slots > 0)
           and redoubt:slots > 0
           unless on (namespace, cluster) redoubt_moving_slots > 0
         for: 1h
         labels: {severity: warning}
         annotations:
-          summary: "Shard {{ $labels.shard }} of {{ $labels.cluster }} has over 25% more data than the mean"
-          description: >-
-            Run `redoubt reshard --rebalance memory`. If `redoubt doctor` says that one slot holds the data,
-            spread its keys over more hash tags first.
-          runbook: docs/operating/monitoring.md#redoubtshardsunbalanced
+          summary: "Shard {{ $labels.shard }} of {{ $labels.cluster }} has over 1.25 times the mean amount of data"
+          description: "Run `redoubt reshard --rebalance memory`. If `redoubt doctor` says that one slot holds the data, spread its keys over more hash tags first."
+          runbook: "docs/operating/runbooks.md#shardsunbalanced"
+
+      - alert: RedoubtHotSlot
+        expr: |
+          max by (namespace, cluster, shard) (
+            (redoubt_busiest_slot_commands_per_second > 1000 and redoubt_busiest_slot_ratio > 0.5)
+              * on (job, instance, cluster, node) group_left (shard) (redoubt:role == 1)
+          )
+          and redoubt:slots < 16384
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "One slot gets most of the commands of shard {{ $labels.shard }} of {{ $labels.cluster }}"
+          description: "`redoubt doctor` names the slot. Resharding cannot split it. Spread its keys over more hash tags, or read them from replicas."
+          runbook: "docs/operating/runbooks.md#hotslot"
 
       - alert: RedoubtMoveStuck
         expr: |
@@ -326,23 +426,8 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "A move of slots from shard {{ $labels.shard }} of {{ $labels.cluster }} is stuck"
-          description: >-
-            Run `redoubt doctor` to see what the move is waiting for. If no coordinator is running, run `redoubt
-            reshard --resume`.
-          runbook: docs/operating/monitoring.md#redoubtmovestuck
-
-      - alert: RedoubtMoveMismatch
-        expr: |
-          sum by (namespace, cluster, shard) (
-            increase(redoubt_move_mismatches_total[1h]) + on (job, instance, cluster, node) group_left (shard) 0 * redoubt:role
-          ) > 0
-        labels: {severity: critical}
-        annotations:
-          summary: "A copy of slots from shard {{ $labels.shard }} of {{ $labels.cluster }} differed from its primary's data"
-          description: >-
-            The move was aborted, and the shard still serves the slots. Save a replica's memory with
-            `redoubt snapshot create --from-node` before you restart a node.
-          runbook: docs/operating/monitoring.md#redoubtmovemismatch
+          description: "Run `redoubt doctor` to see what the move is waiting for. If no coordinator is running, run `redoubt reshard --resume`."
+          runbook: "docs/operating/runbooks.md#movestuck"
 
       - alert: RedoubtMovesAborted
         expr: |
@@ -352,198 +437,100 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Moves of slots from shard {{ $labels.shard }} of {{ $labels.cluster }} are being aborted repeatedly"
-          description: >-
-            The log of the shard's primary has the reasons. Look for failovers, flushes and a target without
-            enough memory, then run `redoubt reshard --resume` if the command has exited.
-          runbook: docs/operating/monitoring.md#redoubtmovesaborted
+          description: "The log of the shard's primary has the reasons. Look for failovers, flushes and a target without enough memory, then run `redoubt reshard --resume` if the command has exited."
+          runbook: "docs/operating/runbooks.md#movesaborted"
 
-      - alert: RedoubtNodeQuarantined
-        expr: redoubt_quarantined == 1
-        for: 1m
+      - alert: RedoubtMoveMismatch
+        expr: |
+          sum by (namespace, cluster, shard) (
+            increase(redoubt_move_mismatches_total[1h]) + on (job, instance, cluster, node) group_left (shard) 0 * redoubt:role
+          ) > 0
         labels: {severity: critical}
         annotations:
-          summary: "Node {{ $labels.node }} of {{ $labels.cluster }} neither serves nor leads, because its data and the log disagree"
-          description: >-
-            Do not restart the primary. `redoubt status` shows whether the node waits for `redoubt repair`.
-          runbook: docs/operating/monitoring.md#redoubtnodequarantined
+          summary: "A copy of slots from shard {{ $labels.shard }} of {{ $labels.cluster }} differed from its primary's data"
+          description: "The move was aborted, and the shard still serves the slots. Save a replica's memory with `redoubt snapshot create --from-node NODE` before you restart a node."
+          runbook: "docs/operating/runbooks.md#movemismatch"
 
-      - alert: RedoubtScriptBlocksNode
-        expr: redoubt_slow_script_seconds > 15
+      - alert: RedoubtObjectStorageAway
+        expr: |
+          redoubt_object_storage_up == 0
+        for: 2m
         labels: {severity: critical}
         annotations:
-          summary: "Script {{ $labels.script }} has blocked node {{ $labels.node }} of {{ $labels.cluster }} for {{ $value | humanizeDuration }}"
-          description: >-
-            Send `SCRIPT KILL` or `FUNCTION KILL` to the node, which rolls back the script's writes. `redoubt status` names its client.
-          runbook: docs/operating/monitoring.md#redoubtscriptblocksnode
+          summary: "Node {{ $labels.node }} of {{ $labels.cluster }} cannot access object storage"
+          description: "Do not restart nodes: they cannot load without object storage. Read `object_storage_error` in `INFO redoubt`, and fix the network, credentials or bucket policy. Writes continue until the log head is full."
+          runbook: "docs/operating/runbooks.md#bucketunreachable"
 
-      - alert: RedoubtClientsNearLimit
-        expr: redoubt_connected_clients / redoubt_max_clients > 0.9
-        for: 5m
+      - alert: RedoubtHeadFilling
+        expr: |
+          redoubt_head_bytes / redoubt_head_limit_bytes > 0.5
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "The log head on node {{ $labels.node }} of {{ $labels.cluster }} is {{ $value | humanizePercentage }} full"
+          description: "Writes fail when the log head is full. Restore access to object storage. If it is available but too slow, raise `--segment-size` and `--head-limit`, or reduce the write load."
+          runbook: "docs/operating/runbooks.md#headfilling"
+
+      - alert: RedoubtLogIncomplete
+        expr: |
+          redoubt_sealed_log_missing_entries > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "Part of the log of {{ $labels.cluster }} is missing from object storage, as seen by node {{ $labels.node }}"
+          description: "Do not restart nodes: they could not load the data again. Stop whatever is deleting objects, then run the `redoubt snapshot create --from-node NODE` command that `redoubt status` prints."
+          runbook: "docs/operating/runbooks.md#logincomplete"
+
+      - alert: RedoubtStorageDamaged
+        expr: |
+          redoubt_scrub_damaged > 0 or redoubt_mirror_scrub_damaged > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "The bucket or the mirror of {{ $labels.cluster }} has damage that is not repaired"
+          description: "Do not restart nodes before `redoubt doctor` has said whether the current data depends on it."
+          runbook: "docs/operating/runbooks.md#storagedamaged"
+
+      - alert: RedoubtScrubOverdue
+        expr: |
+          redoubt_scrub_overdue > 0 or redoubt_mirror_scrub_overdue > 0
         labels: {severity: warning}
         annotations:
-          summary: "Node {{ $labels.node }} of {{ $labels.cluster }} is using {{ $value | humanizePercentage }} of maxclients"
-          description: >-
-            Look for leaked connections with `CLIENT LIST`, or raise `maxclients` and the open file limit.
-          runbook: docs/operating/monitoring.md#redoubtclientsnearlimit
-
-      - alert: RedoubtConnectionsNotResumed
-        expr: sum by (cluster, reason) (increase(redoubt_forwarded_closed_total{reason!~"session_state|client_gone"}[10m])) > 0
-        labels: {severity: warning}
-        annotations:
-          summary: "Forwarded connections were closed instead of resumed ({{ $labels.reason }}){{ with $labels.cluster }} in {{ . }}{{ end }}"
-          description: >-
-            Their clients may have repeated a write or lost a reply.
-          runbook: docs/operating/monitoring.md#redoubtconnectionsnotresumed
+          summary: "The bucket or the mirror of {{ $labels.cluster }} has not been verified in time"
+          description: "`redoubt status` shows the last error. If there is none, raise scrub-rate."
+          runbook: "docs/operating/runbooks.md#scruboverdue"
 
       - alert: RedoubtSnapshotOld
         expr: |
           (
-            redoubt_snapshot_age_seconds > 2 * 86400
-            or (redoubt_snapshot_age_seconds == -1 and on (job, instance) time() - process_start_time_seconds > 2 * 86400)
+            redoubt_snapshot_age_seconds > 172800
+            or (redoubt_snapshot_age_seconds == -1 and on (job, instance) time() - process_start_time_seconds > 172800)
           )
           and redoubt_snapshot_lag_entries > 0 and redoubt_role == 1
         for: 1h
         labels: {severity: warning}
         annotations:
-          summary: "The shard of node {{ $labels.node }} of {{ $labels.cluster }} has had no snapshot for two days"
-          description: >-
-            Run `redoubt snapshot create`. `snapshots_by` in `INFO redoubt` shows what should be taking
-            snapshots. No data is lost, but the log keeps growing and nodes start more slowly.
-          runbook: docs/operating/monitoring.md#redoubtsnapshotold
+          summary: "The shard of node {{ $labels.node }} of {{ $labels.cluster }} has had no snapshot for 2 days"
+          description: "Run `redoubt snapshot create`. `snapshots_by` in `INFO redoubt` shows what should be taking snapshots. No data is lost, but the log keeps growing and nodes start more slowly."
+          runbook: "docs/operating/runbooks.md#backupold"
 
       - alert: RedoubtSnapshotsFailing
-        expr: increase(redoubt_snapshot_failures_total[2h]) > 0 unless 0 <= redoubt_snapshot_age_seconds < 7200
+        expr: |
+          increase(redoubt_snapshot_failures_total[2h]) > 0 unless 0 <= redoubt_snapshot_age_seconds < 7200
         for: 15m
         labels: {severity: warning}
         annotations:
           summary: "Snapshots are failing on node {{ $labels.node }} of {{ $labels.cluster }}"
-          description: >-
-            `redoubt status` shows the reason. If the node lacks memory or disk space, run `redoubt snapshot
-            create` on another machine.
-          runbook: docs/operating/monitoring.md#redoubtsnapshotsfailing
+          description: "`redoubt status` shows the reason. If the node lacks memory or disk space, run `redoubt snapshot create` on another machine."
+          runbook: "docs/operating/runbooks.md#backupfailing"
 
-      - alert: RedoubtCertificateExpiring
-        expr: redoubt_tls_certificate_not_after_seconds - time() < 14 * 86400
-        for: 10m
-        labels: {severity: warning}
-        annotations:
-          summary: "The TLS certificate of node {{ $labels.node }} of {{ $labels.cluster }} expires within 14 days"
-          description: >-
-            Replace the certificate files. The node reloads them without a restart. If a control plane
-            issues them, check that it and the host's agent are running.
-          runbook: docs/operating/monitoring.md#redoubtcertificateexpiring
-
-      # In the last 14 days, or the last quarter of a shorter lifetime.
-      - alert: RedoubtCertificateNotRenewed
+      - alert: RedoubtMirrorFailing
         expr: |
-          redoubt_certificate_not_after_seconds - time()
-            < clamp_max((redoubt_certificate_not_after_seconds - redoubt_certificate_not_before_seconds) / 4, 14 * 86400)
-        for: 10m
-        labels: {severity: warning}
-        annotations:
-          summary: "The certificate {{ $labels.certificate }} ({{ $labels.name }}) on {{ $labels.instance }} expires in {{ $value | humanizeDuration }}"
-          description: >-
-            Replace the file; no restart is needed. If Redoubt issues the certificate, the log of the control
-            plane or the server says why it was not renewed.
-          runbook: docs/operating/monitoring.md#redoubtcertificatenotrenewed
-
-      # In the last 14 days, or the last quarter of a shorter lifetime. Tokens for a day or less are meant to expire.
-      - alert: RedoubtTokenExpiring
-        expr: |
-          redoubt_control_token_expires_seconds - time()
-            < clamp_max((redoubt_control_token_expires_seconds - redoubt_control_token_created_seconds > 25 * 3600) / 4, 14 * 86400)
-        for: 10m
-        labels: {severity: warning}
-        annotations:
-          summary: "API token {{ $labels.token }} ({{ $labels.role }}) expires in {{ $value | humanizeDuration }}"
-          description: >-
-            Find it with `redoubt token ls`. If it expires only when unused, any request with it renews it.
-            Otherwise replace it. Revoke it if it is no longer needed.
-          runbook: docs/operating/monitoring.md#redoubttokenexpiring
-
-      # An unchanged state is saved every 5 to 6 minutes.
-      - alert: RedoubtControlStateNotSaved
-        expr: time() - redoubt_control_state_saved_seconds > 420 unless redoubt_control_state_halted == 1
-        for: 3m
-        labels: {severity: warning}
-        annotations:
-          summary: "Control plane {{ $labels.instance }} cannot save its state to the bucket"
-          description: >-
-            A recovery from a lost etcd would undo recent changes and revocations. The control plane's log has the cause.
-          runbook: docs/operating/monitoring.md#redoubtcontrolstatenotsaved
-
-      - alert: RedoubtControlPlaneHalted
-        expr: redoubt_control_state_halted == 1
-        for: 1m
+          max by (namespace, cluster, destination) (redoubt_mirror_failing == 1)
+        for: 5m
         labels: {severity: critical}
         annotations:
-          summary: "Control plane {{ $labels.instance }} is halted, because etcd does not match its state in the bucket"
-          description: >-
-            Leave the nodes running. If etcd was lost or restored from a backup, run `redoubt recover --all`.
-          runbook: docs/operating/monitoring.md#redoubtcontrolplanehalted
-
-      - alert: RedoubtAuditEventsDropped
-        expr: increase(redoubt_audit_dropped_total[15m]) > 0
-        labels: {severity: warning}
-        annotations:
-          summary: "{{ $labels.instance }} dropped audit events"
-          description: >-
-            Check that the audit destinations are writable, and look for a flood of failed logins.
-          runbook: docs/operating/monitoring.md#redoubtauditeventsdropped
-
-      - alert: RedoubtAgentUnregistered
-        expr: redoubt_agent_registered == 0
-        for: 2m
-        labels: {severity: warning}
-        annotations:
-          summary: "The agent at {{ $labels.instance }} is not registered in etcd"
-          description: >-
-            The control plane considers this host lost. Read the agent's log, and check its connection to
-            etcd and its certificate.
-          runbook: docs/operating/monitoring.md#redoubtagentunregistered
-
-      - alert: RedoubtNodeCrashing
-        expr: sum without (state) (max_over_time(redoubt_agent_nodes{state=~"backing-off|failed"}[3m])) > 0
-        for: 10m
-        labels: {severity: warning}
-        annotations:
-          summary: "A node on the agent at {{ $labels.instance }} is crash looping"
-          description: >-
-            Read `nodes/NAME/log` in the agent's directory. Common causes are an invalid parameter, a port
-            in use and too little memory.
-          runbook: docs/operating/monitoring.md#redoubtnodecrashing
-
-      - alert: RedoubtClusterNotAvailable
-        expr: group by (namespace, cluster) (redoubt_control_cluster_status{status!~"available|snapshotting"})
-        for: 1h
-        labels: {severity: warning}
-        annotations:
-          summary: "A control plane operation on {{ $labels.cluster }} is stuck or has failed"
-          description: >-
-            Run `redoubt operation ls` and `redoubt event ls` to see what it is waiting for. Often no host
-            has enough capacity.
-          runbook: docs/operating/monitoring.md#redoubtclusternotavailable
-
-      - alert: RedoubtControlJobsFailing
-        expr: increase(redoubt_control_jobs_total{result="failed"}[15m]) > 0
-        for: 20m
-        labels: {severity: warning}
-        annotations:
-          summary: "Control plane jobs of kind {{ $labels.kind }} keep failing at {{ $labels.instance }}"
-          description: >-
-            Read the control plane's log. Check its access to the bucket, its memory and its temporary disk
-            space.
-          runbook: docs/operating/monitoring.md#redoubtcontroljobsfailing
-
-      - alert: RedoubtMirrorLagging
-        expr: max by (namespace, cluster, destination) (redoubt_mirror_lag_seconds > 60 or redoubt_mirror_failing == 1)
-        for: 5m
-        labels: {severity: warning}
-        annotations:
-          summary: "The mirror of {{ $labels.cluster }} to {{ $labels.destination }} lags or fails"
-          description: >-
-            Losing the region would lose more writes than usual. `redoubt status` shows the lag and the error.
-          runbook: docs/operating/monitoring.md#redoubtmirrorlagging
+          summary: "The mirror of {{ $labels.cluster }} to {{ $labels.destination }} is failing"
+          description: "Losing the region would lose all writes since the mirror stopped. `redoubt status` shows the error."
+          runbook: "docs/operating/runbooks.md#mirrorfailing"
 
       - alert: RedoubtMirrorDown
         expr: |
@@ -553,54 +540,35 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "No process reports the mirror of {{ $labels.cluster }} any more"
-          description: >-
-            Start `redoubt mirror` again, on any machine.
-          runbook: docs/operating/monitoring.md#redoubtmirrordown
+          description: "Start `redoubt mirror` again, on any machine."
+          runbook: "docs/operating/runbooks.md#mirrorfailing"
+
+      - alert: RedoubtMirrorLagging
+        expr: |
+          max by (namespace, cluster, destination) (redoubt_mirror_lag_seconds > 40 or redoubt_mirror_failing == 1)
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The mirror of {{ $labels.cluster }} to {{ $labels.destination }} lags or fails"
+          description: "Losing the region would lose more writes than usual. `redoubt status` shows the lag and the error."
+          runbook: "docs/operating/runbooks.md#mirrorlagging"
 
       - alert: RedoubtStandbyStalled
-        expr: redoubt_standby_stalled == 1
+        expr: |
+          redoubt_standby_stalled == 1
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: "Standby node {{ $labels.node }} of {{ $labels.cluster }} cannot follow its bucket"
-          description: >-
-            The standby serves stale data. `standby_error` in the node's INFO gives the reason.
-          runbook: docs/operating/monitoring.md#redoubtstandbystalled
+          description: "The standby serves stale data. `standby_error` in the node's INFO gives the reason."
+          runbook: "docs/operating/runbooks.md#standbystalled"
 
       - alert: RedoubtStandbyUnfit
-        expr: max by (namespace, cluster) (redoubt_standby_unfit) == 1
+        expr: |
+          max by (namespace, cluster) (redoubt_standby_unfit) == 1
         for: 10m
         labels: {severity: warning}
         annotations:
           summary: "The standby of {{ $labels.cluster }} cannot take over, or cannot be checked"
-          description: >-
-            `redoubt standby status` gives the reason and the remedy.
-          runbook: docs/operating/monitoring.md#redoubtstandbyunfit
-
-      - alert: RedoubtHotSlot
-        expr: |
-          max by (namespace, cluster, shard) (
-            (redoubt_busiest_slot_commands_per_second > 1000 and redoubt_busiest_slot_ratio > 0.5)
-              * on (job, instance, cluster, node) group_left (shard) (redoubt:role == 1)
-          )
-          and redoubt:slots < 16384
-        for: 15m
-        labels: {severity: info}
-        annotations:
-          summary: "One slot gets most of the commands of shard {{ $labels.shard }} of {{ $labels.cluster }}"
-          description: >-
-            `redoubt doctor` names the slot. Resharding cannot split it. Spread its keys over more hash tags, or
-            read them from replicas.
-          runbook: docs/operating/monitoring.md#redoubthotslot
-
-      - alert: RedoubtFailover
-        expr: |
-          count by (namespace, cluster, shard) (
-            max by (namespace, cluster, shard, node) (max_over_time(redoubt:role[10m])) == 1
-          ) > 1
-        labels: {severity: info}
-        annotations:
-          summary: "Shard {{ $labels.shard }} of {{ $labels.cluster }} failed over to a new primary"
-          description: >-
-            No acknowledged write was lost. If the failover was not planned, read the old primary's log.
-          runbook: docs/operating/monitoring.md#redoubtfailover
+          description: "`redoubt standby status` gives the reason and the remedy."
+          runbook: "docs/operating/runbooks.md#standbyunfit"

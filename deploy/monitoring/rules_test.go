@@ -3,20 +3,23 @@
 package monitoring
 
 import (
+	"fmt"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
 	"testing"
 
+	"github.com/redoubtdb/redoubt/internal/telemetry/condition"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 )
 
 const (
 	// manual is the page that lists every metric.
 	manual = "../../docs/reference/metrics.md"
-	// alertsPage is the page with a section for each alert, relative to the repository's root.
+	// alertsPage is the page with an entry for each alert, relative to the repository's root.
 	alertsPage = "docs/operating/monitoring.md"
 )
 
@@ -59,19 +62,30 @@ func TestEveryAlertIsTestedAndExplained(t *testing.T) {
 	}
 }
 
-func TestEveryAlertNamesItsRunbook(t *testing.T) {
-	page := read(t, "../../"+alertsPage)
-	rules := strings.Split(read(t, "alerts.yml"), "- alert: ")[1:]
-	if len(rules) == 0 {
-		t.Fatal("alerts.yml has no alerts")
+// Prometheus evaluates the rules on every condition, at each of its severities, as a server would export it.
+func TestEveryConditionFiresAnAlertWithItsRunbook(t *testing.T) {
+	testenv.NeedsPrograms(t)
+	t.Parallel()
+	var series, expected strings.Builder
+	for _, alert := range condition.HealthAlerts() {
+		fmt.Fprintf(&expected, "  - alertname: %s\n    eval_time: 2m\n    exp_alerts:\n", alert.Name)
+		for _, row := range condition.Rows() {
+			for _, l := range row.Levels {
+				if (l.Severity == condition.Critical) != (alert.Severity == condition.Critical) {
+					continue
+				}
+				cluster := string(l.Severity) // keeps a row's levels apart
+				fmt.Fprintf(&series, "  - {series: 'redoubt_health_conditions{code=%q,severity=%q,cluster=%q}', values: 1x3}\n", row.Code, l.Severity, cluster)
+				fmt.Fprintf(&expected, "    - exp_labels: {code: %s, severity: %s, cluster: %s}\n", row.Code, alert.Severity, cluster)
+				fmt.Fprintf(&expected, "      exp_annotations: {summary: %q, description: %q, runbook: %q}\n", row.Code+": "+cluster+" needs attention", alert.Description, row.Runbook())
+			}
+		}
 	}
-	for _, rule := range rules {
-		name, _, _ := strings.Cut(rule, "\n")
-		if want := "runbook: " + alertsPage + "#" + strings.ToLower(name) + "\n"; !strings.Contains(rule, want) {
-			t.Errorf("%s lacks the annotation %s", name, want)
-		}
-		if !strings.Contains(page, "\n### "+name+"\n") {
-			t.Errorf("%s has no section %s", alertsPage, name)
-		}
+	rules, err := filepath.Abs("alerts.yml")
+	must(t, err)
+	file := filepath.Join(t.TempDir(), "test.yml")
+	must(t, os.WriteFile(file, fmt.Appendf(nil, "rule_files: [%q]\ntests:\n- interval: 1m\n  input_series:\n%s  alert_rule_test:\n%s", rules, &series, &expected), 0o600))
+	if out, err := exec.CommandContext(t.Context(), testenv.Tool(t, "promtool"), "test", "rules", file).CombinedOutput(); err != nil {
+		t.Errorf("promtool: %v\n%s", err, out)
 	}
 }

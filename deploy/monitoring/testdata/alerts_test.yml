@@ -422,6 +422,30 @@ tests:
         eval_time: 30m
         exp_samples: [{labels: '{cluster="behind"}', value: 1}, {labels: '{cluster="failing"}', value: 1}]
 
+  - name: CertificateExpired
+    interval: 1m
+    input_series:
+      - {series: 'redoubt_tls_certificate_not_after_seconds{job="redoubt",cluster="bad"}', values: 90x9}
+      - {series: 'redoubt_tls_certificate_not_after_seconds{job="redoubt",cluster="good"}', values: 600x9}
+    promql_expr_test:
+      - expr: group by (cluster) (ALERTS{alertname="RedoubtCertificateExpired",alertstate="firing"})
+        eval_time: 2m
+      - expr: group by (cluster) (ALERTS{alertname="RedoubtCertificateExpired",alertstate="firing"})
+        eval_time: 3m
+        exp_samples: [{labels: '{cluster="bad"}', value: 1}]
+
+  - name: MirrorFailing
+    interval: 1m
+    input_series:
+      - {series: 'redoubt_mirror_failing{job="redoubt",cluster="bad"}', values: 1x9}
+      - {series: 'redoubt_mirror_failing{job="redoubt",cluster="good"}', values: 1x3 0x6}
+    promql_expr_test:
+      - expr: group by (cluster) (ALERTS{alertname="RedoubtMirrorFailing",alertstate="firing"})
+        eval_time: 4m
+      - expr: group by (cluster) (ALERTS{alertname="RedoubtMirrorFailing",alertstate="firing"})
+        eval_time: 5m
+        exp_samples: [{labels: '{cluster="bad"}', value: 1}]
+
   - name: MirrorDown
     interval: 1m
     input_series:

@@ -2,7 +2,7 @@
 // thresholds and advice, for the Prometheus alerts, and for the runbook. Alerts and scripts rely on the codes, so
 // they never change.
 //
-// After a change, run `go test ./deploy/monitoring -run TestGenerated -update`.
+// After a change, run `go test ./internal/telemetry/condition -update`.
 package condition
 
 // Conditions of an installation and its machines.

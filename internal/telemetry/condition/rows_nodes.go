@@ -44,7 +44,7 @@ var nodeRows = []Row{
 		Steps: []string{
 			"Run `redoubt cluster show {cluster}`. If a replica is loading, wait for it.",
 			"If its machine is down, [bring it back or replace it](#machinedown).",
-			"If no machine has room for a replacement, check the free memory with `redoubt host ls`, and join another machine.",
+			"If no machine has room for a replacement, join another one. `redoubt host ls` shows the memory that each offers to nodes.",
 			"To change the number of replicas, run `redoubt cluster update {cluster} --num-replicas-per-shard N --wait`. For an intentional single node, silence the alert.",
 		},
 		Done:   "`redoubt status` no longer shows `ReplicaMissing`.",
@@ -74,7 +74,7 @@ var nodeRows = []Row{
 		Impact: "At the limit, writes that need memory fail with `-OOM`. Reads and deletions still work.",
 		Advice: "Delete keys, or run `redoubt cluster update {cluster} --node-memory SIZE`.",
 		Steps: []string{
-			"Run `redoubt cluster show {cluster}` for the nodes' size, and `redoubt host ls` for the machines' free memory.",
+			"Run `redoubt cluster show {cluster}` for the nodes' size, and `redoubt host ls` for the memory that each machine offers to nodes.",
 			"Run `redoubt cluster update {cluster} --node-memory SIZE --wait` with a [larger size](sizing.md#memory). If the machines have no room, delete keys.",
 			"If the cluster is a cache, set `maxmemory-policy` to `allkeys-lru` in its [parameter group](operations.md#change-a-clusters-parameters). " +
 				"The `volatile-*` policies evict only keys that have an expiry.",

@@ -8,7 +8,7 @@ const (
 	EtcdUsedPercent = 50 // of the quota
 	// QuotaPerHead is the least ratio of etcd's quota to the sum of the head limits.
 	QuotaPerHead = 4
-	SlowFsync    = 50 * time.Millisecond // the 99th percentile of etcd's WAL
+	SlowFsync    = 50 * time.Millisecond // of the 99th percentile, which only the alert can see
 
 	// A disk is full below the two WAL files that etcd allocates ahead. It is low below DiskLow, or below both
 	// DiskLowPercent of its size and DiskAmple.
