@@ -13,7 +13,8 @@ import (
 	"github.com/redoubtdb/redoubt/internal/etcd/etcdset"
 )
 
-// recompareEvery follows a difference, so that its condition clears soon after the member is replaced.
+// recompareEvery follows a difference, so that its condition clears soon after the member is replaced. It is
+// also the wait for a new leader's first comparison, or else frequent elections would prevent all comparisons.
 const recompareEvery = time.Minute
 
 // compareEtcds compares the members of each etcd cluster until ctx ends. The nodes' etcd role does not allow that.
@@ -28,8 +29,7 @@ func (p *Plane) compareEtcds(ctx context.Context, f reconcile.Fence) {
 		found, err = health.ReadControlFindings(ctx, p.cfg.Etcd)
 		return err
 	})
-	for differing := found.Differing; ; {
-		wait := etcdhash.Every
+	for differing, wait := found.Differing, recompareEvery; ; wait = etcdhash.Every {
 		if gauge.Set(float64(len(differing))); len(differing) > 0 {
 			wait = recompareEvery
 		}
