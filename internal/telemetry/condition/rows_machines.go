@@ -68,7 +68,8 @@ var machineRows = []Row{
 			"Leave the nodes running. Run `redoubt status`, which gives the cause.",
 			"Run `redoubt recover --all --dry-run`, and check that each `owner` in the plan is your former etcd. " +
 				"If it belongs to an installation that still runs, follow [split brain](disaster-recovery.md#two-clusters-share-one-prefix-split-brain) instead.",
-			"If etcd was lost or restored from a backup, run `redoubt recover --all --yes`.",
+			"If etcd was lost or restored from a backup, or its keys were deleted, run `redoubt recover --all --yes`.",
+			"If machines then show [AgentDown](#agentdown), their registrations were deleted too. Run `redoubt server restart NAME` for one at a time.",
 		},
 		Done:   "`redoubt status` no longer shows `ControlPlaneHalted`, and `redoubt cluster ls` lists your clusters.",
 		ByHand: "First check the control plane's `--etcd` and `--store`. A wrong value has the same effect.",
@@ -114,7 +115,7 @@ var machineRows = []Row{
 		Advice: "The control plane renews it. Check the clocks, and `redoubt event ls --resource clusters/{cluster}`.",
 		Steps: []string{
 			"Run `redoubt status`, which names the certificate. Check the machine's clock, because Redoubt normally renews certificates well before this.",
-			"For a machine's certificates, run `redoubt server renew {machine}`, which prints why a renewal fails. " +
+			"For a machine's certificates, run `redoubt server renew {machine}`, which prints why a renewal fails. Fix that cause, such as a full or read-only disk. " +
 				"If they have expired, run `systemctl restart redoubt-server` on that machine, which renews them as it starts.",
 			"For the installation's CAs, run `redoubt server rotate ca`, and [finish the rotation](rotation.md#cas-and-tokens).",
 			"For a cluster's certificates, run `redoubt event ls --resource clusters/{cluster}`, and fix what keeps the control plane from renewing them. " +
