@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/x509"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -55,7 +56,9 @@ func (m *machine) refuses(why string, args ...string) {
 }
 
 func (m *machine) destroyEtcd() {
-	must(m.t, os.Rename(m.Dir.Path(home.Etcd), filepath.Join(m.t.TempDir(), "gone")))
+	outside, err := os.MkdirTemp(filepath.Dir(string(m.Dir)), "") // on the same disk
+	must(m.t, err)
+	must(m.t, os.Rename(m.Dir.Path(home.Etcd), filepath.Join(outside, "gone")))
 }
 
 func (m *machine) shop() (status spec.ClusterStatus) {
@@ -93,29 +96,42 @@ func (m *machine) createShop(flags ...string) *application {
 	return &application{options: options}
 }
 
-// write adds to a set, and checks that it has all earlier additions. The machines share an address, so they cannot all
-// hold one endpoint, and the application asks for the primary.
+// orderKeys has a key in each of a cluster's one or two shards.
+var orderKeys = []string{"orders", "{a}orders"}
+
+// write adds to a set in each shard, and checks that it has all earlier additions. Machines that share an address
+// cannot all hold one endpoint, so the application asks for the primary.
 func (a *application) write(m *machine) {
 	m.t.Helper()
 	a.written++
-	var size int64
-	testenv.Eventually(m.t, patience, "a write", func(ctx context.Context) (err error) {
-		options := *a.options
-		for _, shard := range m.shop().Shards {
-			for _, n := range shard.Nodes {
-				if n.Role == "primary" {
-					options.Addr = fmt.Sprint("127.0.0.1:", n.Endpoint.Port)
-				}
+	testenv.Eventually(m.t, patience, "a write", func(ctx context.Context) error {
+		shards := m.shop().Shards
+		if len(shards) == 0 {
+			return errors.New("the cluster has no shards")
+		}
+		for i, shard := range shards {
+			if size, err := a.add(ctx, shard.Nodes, orderKeys[i]); err != nil {
+				return err
+			} else if size != a.written {
+				m.t.Fatalf("shard %d has %d of %d writes", i, size, a.written)
 			}
 		}
-		c := redis.NewClient(&options)
-		defer c.Close()
-		if err = c.SAdd(ctx, "orders", a.written).Err(); err == nil {
-			size, err = c.SCard(ctx, "orders").Result()
-		}
-		return err
+		return nil
 	})
-	if size != a.written {
-		m.t.Fatalf("the cluster has %d of %d writes", size, a.written)
+}
+
+// add adds the latest write to a set, and returns its size.
+func (a *application) add(ctx context.Context, nodes []spec.NodeStatus, key string) (int64, error) {
+	options := *a.options
+	for _, n := range nodes {
+		if n.Role == "primary" {
+			options.Addr = fmt.Sprint(n.Endpoint.Address, ":", n.Endpoint.Port)
+		}
 	}
+	c := redis.NewClient(&options)
+	defer c.Close()
+	if err := c.SAdd(ctx, key, a.written).Err(); err != nil {
+		return 0, err
+	}
+	return c.SCard(ctx, key).Result()
 }

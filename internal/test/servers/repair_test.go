@@ -8,7 +8,8 @@ import (
 
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/app/machine/home"
-	"github.com/redoubtdb/redoubt/internal/app/machine/member"
+	"github.com/redoubtdb/redoubt/internal/telemetry/condition"
+	"github.com/redoubtdb/redoubt/internal/test/runbooks"
 	"github.com/redoubtdb/redoubt/internal/test/snapshottest"
 	"github.com/redoubtdb/redoubt/internal/test/stores"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
@@ -27,16 +28,7 @@ func TestRepairOnAServer(t *testing.T) {
 	contains(t, a.Run(2, "repair", "--cluster", "shop"), "--keep primary or --keep log")
 
 	step("a new replica cannot apply the log")
-	etcd, err := member.Dial(a.Dir, a.State().Self.ClientURL())
-	must(t, err)
-	defer etcd.Close()
-	store, err := s3segments.OpenStore(t.Context(), s3segments.Config{
-		URL: s3.URL("prod"), Cluster: "shop", Endpoint: s3.Endpoint, Region: s3.Region, PathStyle: true, AccessKey: s3.AccessKey, SecretKey: s3.SecretKey,
-	})
-	must(t, err)
-	defer store.Close()
-	a.AwaitOutput("status --cluster shop", "head 0 entries")
-	must(t, snapshottest.PublishWrong(t.Context(), snapshot.Open(store, "shop", snapshot.Options{}), etcdfence.Open(etcd, "shop", 0, etcdfence.Options{}), "orders"))
+	a.publishWrongSnapshot(s3)
 	app.write(a)
 	a.Run(0, "cluster", "update", "shop", "--num-replicas-per-shard", "1")
 	for _, command := range []string{"status --cluster shop", "doctor --cluster shop", "cluster show shop"} {
@@ -49,7 +41,10 @@ func TestRepairOnAServer(t *testing.T) {
 	app.write(a) // the only voter was down, so the primary may have to be elected again
 
 	step("one command repairs the shard")
-	out := b.Run(0, "repair", "--cluster", "shop", "--keep", "primary")
+	d := runbooks.Await(t, b.Command, condition.NodeQuarantined)
+	contains(t, d.Run("redoubt status --cluster"), "redoubt repair ")
+	out := d.Run("redoubt repair --cluster shop --keep primary")
+	d.Finish()
 	t.Log(out)
 	saved, plain := s3.ObjectPath(regexp.MustCompile(`prod/shop/aside/\S+`).FindString(out)), filepath.Join(t.TempDir(), "dump.rdb")
 	a.Run(0, "snapshot", "decrypt", saved, "--out", plain, "--encryption-key", "file:"+a.Dir.Path(home.MasterKey))
@@ -60,4 +55,17 @@ func TestRepairOnAServer(t *testing.T) {
 	a.Run(0, "failover", "--cluster", "shop")
 	app.write(a)
 	a.Run(0, "cluster", "snapshot", "create", "after", "--cluster-name", "shop", "--wait")
+	a.awaitHealthy(condition.EndpointDown) // the machines share an address
+}
+
+// publishWrongSnapshot stores a valid snapshot in which the key orders has another type and value.
+func (m *machine) publishWrongSnapshot(s3 *stores.S3) {
+	t, etcd := m.t, m.dialEtcd()
+	store, err := s3segments.OpenStore(t.Context(), s3segments.Config{
+		URL: s3.URL("prod"), Cluster: "shop", Endpoint: s3.Endpoint, Region: s3.Region, PathStyle: true, AccessKey: s3.AccessKey, SecretKey: s3.SecretKey,
+	})
+	must(t, err)
+	defer store.Close()
+	m.awaitSealed()
+	must(t, snapshottest.PublishWrong(t.Context(), snapshot.Open(store, "shop", snapshot.Options{}), etcdfence.Open(etcd, "shop", 0, etcdfence.Options{}), "orders"))
 }

@@ -211,14 +211,7 @@ func TestOneMachine(t *testing.T) {
 	etcd, err := member.Dial(a.Dir, a.State().Self.ClientURL())
 	must(t, err)
 	defer etcd.Close()
-	for i := 0; err == nil; i++ {
-		if _, err = etcd.Put(t.Context(), fmt.Sprint("filler/", i), strings.Repeat("x", 1<<20)); i > 16 {
-			time.Sleep(100 * time.Millisecond) // etcd learns its size once a second
-		}
-	}
-	if !errors.Is(err, rpctypes.ErrNoSpace) {
-		t.Fatal(err)
-	}
+	fillEtcd(t, etcd)
 	_, err = etcd.Delete(t.Context(), "filler/", clientv3.WithPrefix())
 	must(t, err)
 	testenv.Eventually(t, patience, "room in etcd", func(ctx context.Context) error {

@@ -22,6 +22,7 @@ var plan = []rule{
 	// Whole clusters of real processes.
 	{pkg: "internal/test/integration", tests: "TestKillPrimary", kind: alone, inCore: true},
 	{pkg: "internal/test/integration", tests: "TestLogStaysShort", kind: alone}, // its snapshots have the lowest CPU priority
+	{pkg: "internal/test/servers", tests: "TestDrill.*", kind: installation},    // with a time limit of their own
 	{pkg: "internal/test/servers", kind: installation},
 	{pkg: "internal/test/integration", kind: cluster},
 	{pkg: "internal/test/clients", kind: cluster},
