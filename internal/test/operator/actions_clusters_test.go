@@ -66,11 +66,30 @@ func changeParameters(w *world) {
 	m, name := w.anyMachine(), w.newName("parameters")
 	usual := w.find(`"parameter_group_name": *"([^"]*)"`, w.plainly(m, "cluster show shop --json"))
 	w.do(m, "parameter-group create %s --parameters io-threads=2", name)
-	w.do(m, "cluster update shop --parameter-group-name %s --wait", name)
+	w.planned(m, "cluster update shop --parameter-group-name %s --wait", name)
 	w.do(m, "parameter-group update %s --parameters maxclients=500", name)
 	w.try(m, "parameter-group delete %s", name) // it is in use
-	w.do(m, "cluster update shop --parameter-group-name=%s --wait", usual)
+	w.planned(m, "cluster update shop --parameter-group-name=%s --wait", usual)
 	w.do(m, "parameter-group delete %s", name)
+}
+
+// setParameters gives shop a new parameter group.
+func (w *world) setParameters(m *machine, parameters string) (group string, revert func()) {
+	group = w.newName("parameters")
+	usual := w.find(`"parameter_group_name": *"([^"]*)"`, w.plainly(m, "cluster show shop --json"))
+	w.plainly(m, "parameter-group create %s --parameters %s", group, parameters)
+	w.plainly(m, "cluster update shop --parameter-group-name %s --wait", group)
+	return group, func() {
+		w.plainly(m, "cluster update shop --parameter-group-name=%s --wait", usual)
+		w.plainly(m, "parameter-group delete %s", group)
+	}
+}
+
+// resize shrinks shop's nodes, restarts them, and grows them again.
+func resize(w *world) {
+	w.planned(w.anyMachine(), "cluster update shop --node-memory 192MiB --wait")
+	w.planned(w.anyMachine(), "cluster restart shop --wait")
+	w.planned(w.anyMachine(), "cluster update shop --node-memory %s --wait", shopMemory)
 }
 
 func rotateKeys(w *world) {
@@ -120,7 +139,7 @@ func reshard(w *world) {
 	// This is not refused: it starts, and fails when the control plane takes over to revert it.
 	w.execute(m, "reshard --shards 1 --yes --cluster "+name, patience, syscall.SIGINT)
 	w.await(healthCheck, "the control plane has reverted the resharding", w.east.settled)
-	w.do(m, "cluster update %s --num-shards 1 --wait", name)
+	w.planned(m, "cluster update %s --num-shards 1 --wait", name)
 	for _, key := range keys {
 		w.checkKey(name, key)
 	}

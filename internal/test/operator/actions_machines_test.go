@@ -10,8 +10,8 @@ import (
 // restartServer restarts two servers in a row.
 func restartServer(w *world) {
 	m := w.anyMachine()
-	w.do(m, "server restart")
-	w.do(m, "server restart %s", pick(w.rand, m.others()).Name)
+	w.planned(m, "server restart")
+	w.planned(m, "server restart %s", pick(w.rand, m.others()).Name)
 }
 
 func drainHost(w *world) {
@@ -37,6 +37,7 @@ func replaceMachine(w *world) {
 		w.attempt(m, "server remove "+m.Name) // the wrong one, which the quorum needs
 	}
 	old.leaving = true
+	w.east.aimApplication()
 	w.do(m, "server remove %s", old.Name)
 	w.destroy(old)
 	w.join(w.east)

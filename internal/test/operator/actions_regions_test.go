@@ -15,6 +15,7 @@ const standbyMemory = "320MiB"
 
 func (w *world) createStandby() {
 	w.plainly(w.west.reachable(), "cluster create shop --standby --acl-name inherited --mirror-store other --wait --num-replicas-per-shard 0 --node-memory "+standbyMemory)
+	w.deployApplication(w.west)
 }
 
 // awaitRole waits until a region has settled in a role, and returns the pair's generation.
@@ -76,10 +77,8 @@ func promoteStandby(w *world) {
 
 // switchToASmallerStandby tries to hand more data to the west than it could keep, under a policy that would evict.
 func switchToASmallerStandby(w *world) {
-	east, west, group := w.anyMachine(), w.west.reachable(), w.newName("evicting")
-	usual := w.find(`"parameter_group_name": *"([^"]*)"`, w.plainly(east, "cluster show shop --json"))
-	w.plainly(east, "parameter-group create %s --parameters maxmemory-policy=allkeys-lru", group)
-	w.plainly(east, "cluster update shop --parameter-group-name %s --wait", group)
+	east, west := w.anyMachine(), w.west.reachable()
+	_, revert := w.setParameters(east, "maxmemory-policy=allkeys-lru")
 	w.do(west, "cluster update shop --node-memory 64MiB --wait")
 	var ballast []any
 	for i := range 32 { // of 1 MiB each, where the west has room for 22
@@ -101,8 +100,7 @@ func switchToASmallerStandby(w *world) {
 		w.checkKey("shop", key.(string))
 	}
 	w.send(w.east, "shop", append([]any{"DEL"}, ballast...)...)
-	w.plainly(east, "cluster update shop --parameter-group-name=%s --wait", usual)
-	w.plainly(east, "parameter-group delete %s", group)
+	revert()
 }
 
 // drillOnACopy flushes a writable copy of the standby, with the applications' login. The pair must keep its data.
@@ -148,6 +146,8 @@ func drillInStandby(w *world) {
 
 	w.try(east, "cluster region detach shop")
 	w.plainly(east, "cluster update shop --mirror-store= --wait")
+	w.checkVerdict(w.west)
+	w.west.stopApplication()
 	w.plainly(west, "cluster delete shop --wait")
 	w.must(os.RemoveAll(w.west.s3.ObjectPath("prod/shop")))
 	w.plainly(east, "cluster update shop --mirror-store other --wait")

@@ -24,18 +24,32 @@ var (
 )
 
 // gateSteps run if no flag selects others.
-const gateSteps = "failover+hurried,clean-up+twice,logins+interrupted,first-disk,forced-recovery,drill"
+const gateSteps = "failover+hurried,clean-up+twice,logins+interrupted,maxclients,first-disk,forced-recovery,drill"
+
+// outageSteps are the planned changes, and the faults that only an application notices.
+const outageSteps = "restart,resize,maxclients,full-memory,taken-port,filtered-relay,filtered-primary,early-certificate,export"
 
 func TestCampaign(t *testing.T) {
-	if !isolate(t, testenv.Redoubt) {
-		return
+	if isolate(t, testenv.Redoubt) {
+		runCampaign(t, *stepsFlag)
 	}
+}
+
+func TestOutages(t *testing.T) {
+	testenv.Exhaustive(t)
+	if isolate(t, testenv.Redoubt) {
+		runCampaign(t, outageSteps)
+	}
+}
+
+// runCampaign runs the selected steps. Without any, it runs a seeded plan for -duration, or else gateSteps.
+func runCampaign(t *testing.T, selected string) {
 	seed, began := testenv.Seed(t, 1), time.Now()
-	steps, err := parseSteps(cmp.Or(*stepsFlag, gateSteps))
+	steps, err := parseSteps(cmp.Or(selected, gateSteps))
 	if err != nil {
 		t.Fatal(err)
 	}
-	planned := *durationFlag > 0 && *stepsFlag == ""
+	planned := *durationFlag > 0 && selected == ""
 	if planned {
 		steps = planLap(seed, 0)
 	}
@@ -54,6 +68,7 @@ func TestCampaign(t *testing.T) {
 	// After a failure, the remaining steps run in a new world.
 	for {
 		w := newWorld(t, *programFlag, seed)
+		w.brief = selected == "" && !planned
 		err := w.run(remaining)
 		if err == nil {
 			w.removeLogs()

@@ -6,6 +6,8 @@
 //	backups   every backup that is listed as available restores, with all earlier writes
 //	health    following the printed advice returns both regions to health, and continuous scrubbing finds no damage
 //	faults    a lasting fault shows as a health condition within a minute, and clears afterwards
+//	clients   health is critical and names the cause if new clients cannot write for 30 s, and names a machine whose
+//	          endpoint fails; planned restarts and resizes raise nothing
 //	memory    continuous verification completes rounds, and raises no alarm
 //
 // A step is an action with an optional modifier, such as backups or backups+interrupted. The seed determines the
@@ -15,4 +17,8 @@
 //
 // REDOUBT_TEST_SEED sets the seed. To add a command, classify it in Commands, and run it in an action of the table in
 // plan_test.go.
+//
+// The check of clients runs through every action. It is a pure function of the clients' results and the reports of
+// health (verdict_test.go). To add a fault, write an action that causes it, calls awaitOutage and follows the runbook,
+// as in actions_outages_test.go. List the action in outageSteps, and a new error or code in causes.
 package operator

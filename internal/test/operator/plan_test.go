@@ -22,6 +22,7 @@ var actions = map[string]action{
 	"clean-up":     {cleanUp, anyModifier},
 	"logins":       {manageLogins, anyModifier},
 	"parameters":   {changeParameters, anyModifier},
+	"resize":       {resize, []modifier{twice, interrupted, hurried}},
 	"rotate":       {rotateKeys, anyModifier},
 	"undo":         {undoDeletion, anyModifier},
 	"undelete":     {undoClusterDeletion, anyModifier},
@@ -40,6 +41,14 @@ var actions = map[string]action{
 	"full-disk":   {fillDisk, nil},
 	"lose-bucket": {loseBucket, nil},
 	"new-address": {changeAddresses, nil},
+
+	"maxclients":        {reachMaxClients, nil},
+	"full-memory":       {reachMaxMemory, nil},
+	"taken-port":        {takeEndpointPort, nil},
+	"filtered-relay":    {filterOneRelay, nil},
+	"filtered-primary":  {filterEverybody, nil},
+	"early-certificate": {issueEarlyCertificate, nil},
+	"export":            {abandonExport, nil},
 
 	"lose-etcd":       {loseEtcd, []modifier{twice, interrupted}},
 	"lose-two":        {loseTwoMachines, []modifier{twice, interrupted}},

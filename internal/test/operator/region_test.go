@@ -25,8 +25,9 @@ type region struct {
 	name      string
 	s3        *stores.S3
 	s3Address string
-	flags     []string   // of each server
-	machines  []*machine // oldest first
+	flags     []string     // of each server
+	machines  []*machine   // oldest first
+	app       *application // nil while the region has no shop, and with an earlier release
 }
 
 type machine struct {
@@ -90,12 +91,14 @@ func (w *world) add(m *machine, flags []string) {
 	m.AwaitReady()
 	m.firstDisk = w.saveDisk(m)
 	m.region.machines = append(m.region.machines, m)
+	m.region.aimApplication()
 }
 
 func (w *world) start(m *machine, flags ...string) {
 	m.Start(slices.Concat(flags, m.region.flags)...)
 	m.off, w.ran["server"] = false, true
 	w.journal.Printf("%s starts at %s, and logs to %s", m.Name, m.Host.Address, m.LogPath())
+	m.region.aimApplication()
 }
 
 // powerOff stops machines at the same moment.
@@ -107,6 +110,7 @@ func (w *world) powerOff(machines ...*machine) {
 		m.PowerOff()
 		m.off = true
 		w.journal.Printf("%s is off", m.Name)
+		m.region.aimApplication()
 	}
 }
 
@@ -117,6 +121,7 @@ func (w *world) destroy(machines ...*machine) {
 		m.Host.SaveDisk(filepath.Join(w.dir, m.Name+"-destroyed.tar"))
 		m.Host.WipeDisk()
 		m.region.machines = m.others()
+		m.region.aimApplication()
 	}
 }
 
@@ -133,6 +138,7 @@ func (w *world) isolate(m *machine) {
 	}
 	m.isolated = true
 	w.journal.Printf("%s is cut off", m.Name)
+	m.region.aimApplication()
 }
 
 // separateRegions cuts each region off from the other's bucket.
@@ -154,7 +160,10 @@ func (w *world) heal() {
 
 // withAPI calls use with a client of the region's control plane.
 func (r *region) withAPI(use func(*apiclient.Client) error) error {
-	m := r.reachable()
+	return r.reachable().withAPI(use)
+}
+
+func (m *machine) withAPI(use func(*apiclient.Client) error) error {
 	state, err := m.Dir.Load()
 	if err != nil {
 		return err
@@ -182,21 +191,24 @@ func (r *region) status(ctx context.Context, name string) (status spec.ClusterSt
 	return status, err
 }
 
-// shopHosts returns the machines of the east that have a node of shop.
-func (w *world) shopHosts() (hosts []*machine) {
+// shopNodes returns the nodes of shop in the east.
+func (w *world) shopNodes() (nodes []spec.NodeStatus) {
 	w.await(healthCheck, "shop's nodes are listed", func(ctx context.Context) error {
 		status, err := w.east.status(ctx, "shop")
-		if err != nil {
-			return err
+		if err == nil {
+			nodes = status.Shards[0].Nodes
 		}
-		for _, m := range w.east.machines {
-			if slices.ContainsFunc(status.Shards[0].Nodes, func(n spec.NodeStatus) bool { return n.Host == m.Name }) {
-				hosts = append(hosts, m)
-			}
-		}
-		return nil
+		return err
 	})
-	return hosts
+	return nodes
+}
+
+// shopHosts returns the machines of the east that have a node of shop.
+func (w *world) shopHosts() []*machine {
+	nodes := w.shopNodes()
+	return slices.DeleteFunc(slices.Clone(w.east.machines), func(m *machine) bool {
+		return !slices.ContainsFunc(nodes, func(n spec.NodeStatus) bool { return n.Host == m.Name })
+	})
 }
 
 // withClient connects to a cluster as an application does, with its published endpoint and CA.

@@ -24,6 +24,8 @@ import (
 
 const patience = 3 * time.Minute
 
+const shopMemory = "256MiB"
+
 // small are the flags of a cluster with one node per shard.
 const small = "--num-replicas-per-shard 0 --node-memory 256MiB"
 
@@ -47,6 +49,7 @@ type world struct {
 	journal *log.Logger // every command with its output, and where each machine logs
 
 	hasConditions bool // see reportsConditions
+	brief         bool // an outage is repaired as soon as health shows it
 
 	network    *cluster.Network
 	east, west *region
@@ -100,6 +103,8 @@ func (w *world) run(steps iter.Seq[step]) error {
 		w.awaitScrub()
 		w.verifyNow()
 		w.checkPublishedHealth()
+		w.checkVerdict(w.east)
+		w.checkVerdict(w.west)
 		return nil
 	})
 	if w.Close(); err == nil && w.Program.Failed() {
@@ -129,10 +134,13 @@ func (w *world) setUp() {
 	w.join(w.east)
 	w.awaitHealth()
 
-	out := w.plainly(founder, "cluster create shop --node-memory 256MiB --mirror-store other --wait")
+	out := w.plainly(founder, "cluster create shop --node-memory %s --mirror-store other --wait", shopMemory)
 	w.password = w.find(`rediss://shop:(\S+)@`, out)
 	w.plainly(founder, "cluster create archive --acl-name shop --wait "+small)
 	w.fillArchive()
+	w.Cleanup(w.east.stopApplication)
+	w.Cleanup(w.west.stopApplication)
+	w.deployApplication(w.east)
 	w.plainly(w.west.reachable(), "acl create inherited")
 	w.createStandby()
 	w.await(healthCheck, "the check of refusals sees cluster shop", func(context.Context) error {
@@ -188,12 +196,14 @@ func (w *world) runStep(s step) {
 // check ends the faults, and runs all checks but that of refusals, which follows each command.
 func (w *world) check() {
 	w.awaitHealth()
+	repaired := time.Now()
 	w.checkWrites(w.east)
 	w.checkStandby(w.west)
 	w.checkBackups(false)
 	w.checkScrubs()
 	w.checkMemory()
 	w.checkConditionsClear()
+	w.checkApplication(repaired)
 }
 
 func (w *world) violate(c check, format string, args ...any) {

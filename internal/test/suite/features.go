@@ -84,7 +84,7 @@ var features = []feature{
 	{
 		name:    "health",
 		sources: `internal/app/admin/ internal/app/doctor/ internal/app/health/ internal/telemetry/ node/observer/`,
-		tests:   `status|doctor|health|fitness|console|probe|drills`,
+		tests:   `status|doctor|health|fitness|console|probe|drills|outages`,
 	},
 	{
 		name:    "redoubt dev",
