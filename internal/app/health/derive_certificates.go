@@ -25,12 +25,12 @@ type Certificate struct {
 func (s subject) checkCertificates(c Cluster) {
 	s.terse = true
 	for _, certificate := range c.Certificates {
-		certificate.check(s, condition.Of(condition.CertificateExpiring).Advice)
+		certificate.check(s, condition.Of(condition.CertificateExpiring).Advice, condition.Of(condition.CertificateInvalid).Advice)
 	}
 }
 
-// check checks the certificate's dates. renew says how to replace it.
-func (c Certificate) check(s subject, renew string) {
+// check checks the certificate's dates. renew says how to replace it, and premature what to do if it is not valid yet.
+func (c Certificate) check(s subject, renew, premature string) {
 	s, now := s.in(c.Of).under(condition.AreaCertificates), s.now()
 	switch {
 	case c.Err != nil:
@@ -49,7 +49,7 @@ func (c Certificate) check(s subject, renew string) {
 	case left <= 0:
 		s.advise(condition.CertificateExpiring, critical, c.Of+" expired "+roughly(-left)+" ago", renew)
 	case now.Before(v.From):
-		s.advise(condition.CertificateInvalid, critical, c.Of+" is not valid for another "+roughly(v.From.Sub(now)), "Check this machine's clock, and the issuer's.")
+		s.advise(condition.CertificateInvalid, critical, c.Of+" is not valid for another "+roughly(v.From.Sub(now)), premature)
 	case left < min(condition.CertificateMargin, v.Until.Sub(v.From)/4): // short-lived ones are renewed later than that
 		s.advise(condition.CertificateExpiring, warning, c.Of+" expires in "+roughly(left), renew)
 	default:

@@ -49,7 +49,7 @@ func (e *Examination) check(s subject) {
 		store.check(s.under(condition.AreaStore))
 	}
 	for _, c := range e.Certificates {
-		c.check(s, "Replace it. Redoubt reloads certificate files without a restart.")
+		c.check(s, "Replace it. Redoubt reloads certificate files without a restart.", "Check this machine's clock, and the issuer's.")
 	}
 	for _, gap := range e.Gaps {
 		s.under(gap.Area).unchecked(gap.What, gap.Do)
