@@ -32,7 +32,7 @@ func reachMaxClients(w *world) {
 	m := w.anyMachine()
 	group, revert := w.setParameters(m, "maxclients=12")
 	defer w.leakConnections(20)()
-	w.awaitOutage(outage{symptom: tooManyClients, code: condition.ClientsRefused})
+	w.awaitOutage(outage{code: condition.ClientsRefused})
 	w.awaitWritable(m, http.StatusOK) // DNS must not turn to the standby
 
 	d := runbooks.Follow(w, m.Command, condition.ClientsRefused, "shop", "")

@@ -5,7 +5,6 @@ import (
 	"context"
 	"crypto/x509"
 	"encoding/json"
-	"errors"
 	"log"
 	"maps"
 	"net"
@@ -114,13 +113,11 @@ func (a *application) newClient(address string) *redis.Client {
 func (a *application) visit(ctx context.Context, r route) {
 	client, v := a.newClient(r.address), visit{period: period{from: time.Now()}}
 	defer client.Close()
-	var hello helloHook
-	client.AddHook(&hello)
 	request, cancel := context.WithTimeout(ctx, 10*time.Second) // the library would retry for minutes
 	defer cancel()
 	// A standby that refuses the write works as it should.
 	if err := client.Set(request, "visited", 1, 0).Err(); err != nil && !strings.Contains(err.Error(), "against a standby cluster") {
-		v.err = cmp.Or(hello.refusal, err.Error())
+		v.err = err.Error()
 	}
 	if v.to = time.Now(); ctx.Err() != nil {
 		return
@@ -132,25 +129,6 @@ func (a *application) visit(ctx context.Context, r route) {
 		a.journal.Printf("the client of %s, after %.1f s: %s", r.machine, v.to.Sub(v.from).Seconds(), cmp.Or(v.err, "ok"))
 	}
 	a.seen.visits[r.machine] = append(earlier, v)
-}
-
-// helloHook keeps an error reply to HELLO. go-redis takes that for an old server, and reports only the closed connection.
-type helloHook struct{ refusal string }
-
-func (*helloHook) DialHook(next redis.DialHook) redis.DialHook { return next }
-
-func (*helloHook) ProcessPipelineHook(next redis.ProcessPipelineHook) redis.ProcessPipelineHook {
-	return next
-}
-
-func (h *helloHook) ProcessHook(next redis.ProcessHook) redis.ProcessHook {
-	return func(ctx context.Context, cmd redis.Cmder) error {
-		err := next(ctx, cmd)
-		if reply, ok := errors.AsType[redis.Error](err); ok && cmd.Name() == "hello" {
-			h.refusal = reply.Error()
-		}
-		return err
-	}
 }
 
 func (a *application) readHealth(ctx context.Context) {

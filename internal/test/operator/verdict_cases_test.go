@@ -75,6 +75,7 @@ func TestVerdict(t *testing.T) {
 		"another cause":              {a: full, b: full, health: n("M", 16), want: cause},
 		"another cluster":            {a: full, b: full, health: n("O", 16), want: cause},
 		"the cause changes":          {a: "ccccccccmmmmmmmm", health: "...CCCCCCCCCCMMM"},
+		"refused without a reason":   {a: down, b: down, health: n("C", 16)},
 		"no quorum":                  {a: down, b: down, health: n("Q", 16)},
 		"all fail, and one is named": {a: down, b: down, health: n("a", 16), want: cause},
 		"two short outages":          {a: "cccccccc.cccccccc", health: ok},

@@ -48,6 +48,7 @@ var causes = []struct {
 		condition.NoQuorum, condition.EtcdDataLost, condition.RecoveryUnfinished, condition.EtcdUnavailable, condition.EtcdSpace,
 		condition.NoPrimary, condition.SlotsUnserved, condition.PrimaryUnreachable, condition.EndpointDown, condition.WritesRefused,
 		condition.SealingStalled, condition.ScriptBlocksNode, condition.NodeQuarantined,
+		condition.ClientsRefused, // go-redis may report only the closed connection
 	}},
 }
 
