@@ -59,15 +59,18 @@ func TestProbesOfAServer(t *testing.T) {
 
 func TestDrillWritesRefused(t *testing.T) {
 	testenv.Exhaustive(t)
+	t.Parallel()
 	m := newMachine(t, "a", testenv.Redoubt(t))
 	m.Start(m.InitArgs(stores.StartVersityGW(t))...).AwaitReady()
 	app := m.createShop("--num-replicas-per-shard", "0")
+	app.write(m)
 	c := redis.NewClient(app.options)
 	defer c.Close()
 	must(t, c.Do(t.Context(), "CLIENT", "PAUSE", 3_600_000, "WRITE").Err())
 	d := runbooks.Await(t, m.Command, condition.WritesRefused)
-	contains(t, d.Seen.Message, "clients are paused")
+	contains(t, d.Run("redoubt status"), "clients are paused")
 	d.Do("CLIENT UNPAUSE", func() { must(t, c.ClientUnpause(t.Context()).Err()) })
 	d.Finish()
 	app.write(m)
+	m.awaitHealthy()
 }
