@@ -157,8 +157,8 @@ func (s subject) explainSilence(n Node) {
 }
 
 // checkReachable returns false if no machine is known to reach a primary that has failed a probe.
-// In cluster mode, clients connect to the primary
-// themselves, so its own machine does not count against two others.
+// In cluster mode, clients connect to the primary themselves, so its own machine does not count against two
+// others.
 func (s subject) checkReachable(c Cluster, primary Node, witnesses []witness) bool {
 	host, _, _ := net.SplitHostPort(primary.Address) // a malformed one is no machine's
 	who := "no machine"

@@ -190,7 +190,7 @@ func (m Member) checkDisk(s subject) {
 	switch {
 	case m.Sync == 0:
 		s.unchecked("the disk of "+m.URL+": its metrics show no recent fsyncs or cannot be read", "Check its etcd_disk_wal_fsync_duration_seconds: the p99 should be about 10 ms or less.")
-	case m.Sync > condition.SlowFsync:
+	case m.Sync > condition.ReviewedFsync:
 		s.advise(condition.DiskSlow, warning, fmt.Sprintf("%s takes up to %v to fsync (p99 during this check), which adds to write latency", m.URL, m.Sync), "Give etcd a dedicated SSD.")
 	default:
 		s.pass("%s syncs within %v (fsync p99 during this check)", m.URL, m.Sync)

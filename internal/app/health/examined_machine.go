@@ -61,10 +61,10 @@ func (all Clocks) check(s subject) {
 		if off.Abs() >= condition.ClockFarOff {
 			level = critical
 		}
-		if off.Abs() > condition.ClockOff {
+		if off.Abs() > condition.ReviewedClockOff {
 			s.advise(condition.ClockSkew, level, fmt.Sprintf("the clock of %s is %s %s this machine's", c.Of, roughly(off.Abs()), way),
 				"Run NTP on both machines. Key expiry, point-in-time recovery, certificates and S3 request signatures depend on the clock.")
 		}
 	}
-	s.passSince(before, "%d read, none differs from this machine's by more than %v", len(all), condition.ClockOff)
+	s.passSince(before, "%d read, none differs from this machine's by more than %v", len(all), condition.ReviewedClockOff)
 }

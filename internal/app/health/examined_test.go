@@ -40,7 +40,7 @@ type byHand struct {
 }
 
 func healthyByHand() *byHand {
-	m := Member{URL: "m", Sync: condition.SlowFsync, Args: []string{"etcd", "--snapshot-count=1000", "-snapshot-catchup-entries", "500"}}
+	m := Member{URL: "m", Sync: condition.ReviewedFsync, Args: []string{"etcd", "--snapshot-count=1000", "-snapshot-catchup-entries", "500"}}
 	e := &Examination{
 		Etcds:        []Etcd{{Members: []Member{m, m, m}, Voters: 3, Space: etcdfence.Space{Quota: 800}, HeadLimit: 200, Lease: 1500 * time.Millisecond, Granted: 2 * time.Second}},
 		Stores:       []Store{{}},
@@ -139,10 +139,10 @@ var examinedCases = []struct {
 	{"", "", "nothing written since", func(d *byHand) { d.snapshot.Age, d.snapshot.Behind = 3*day, 0 }},
 	{"warning DiskSpace", "disks", "may need", func(d *byHand) { d.disk.Need = 1 }},
 	{"unknown ReportMissing", "disks", "away", func(d *byHand) { d.disk.Err = errAway }},
-	{"warning ClockSkew", "clocks", "5m0s ahead", func(d *byHand) { d.clock.Said = now.Add(5 * time.Minute) }},
+	{"warning ClockSkew", "clocks", "2s ahead", func(d *byHand) { d.clock.Said = now.Add(2 * time.Second) }},
 	{"critical ClockSkew", "clocks", "1h0m0s behind", func(d *byHand) { d.clock.Said = now.Add(-time.Hour) }},
 	{"", "", "a slow answer", func(d *byHand) { d.clock.Said, d.clock.Answered = now.Add(5*time.Minute), now.Add(time.Hour) }},
-	{"", "", "a coarse clock", func(d *byHand) { d.clock.Said, d.clock.Step = now.Add(-condition.ClockOff-time.Second), time.Second }},
+	{"", "", "a coarse clock", func(d *byHand) { d.clock.Said, d.clock.Step = now.Add(-condition.ReviewedClockOff-time.Second), time.Second }},
 	{"unknown ReportMissing", "clocks", "clock", func(d *byHand) { d.clock.Said = time.Time{} }},
 	{"warning CertificateExpiring", "certificates", "in 13 days", func(d *byHand) { d.cert.All[0].Until = now.Add(13 * day) }},
 	{"", "", "short-lived", func(d *byHand) { d.cert.All[0] = Validity{now, now.Add(day)} }},

@@ -19,6 +19,11 @@ const (
 	VerySlowSync       = 250 * time.Millisecond
 	VerySlowSyncRounds = 10
 
+	// `redoubt doctor` reviews a setup on request, so it also warns of what is not worth an alert. ReviewedFsync is the
+	// first bound of etcd's histogram above the 10 ms that etcd recommends.
+	ReviewedClockOff = time.Second
+	ReviewedFsync    = 16 * time.Millisecond
+
 	HeartbeatGrace  = 30 * time.Second
 	SnapshotIdle    = 2 * time.Minute
 	SnapshotLongest = 6 * time.Hour
@@ -57,7 +62,7 @@ var riskRows = []Row{
 		Area: AreaClocks,
 		Levels: []Level{
 			{Severity: Critical, When: "A machine's clock is wrong by " + Span(ClockFarOff) + " or more."},
-			{Severity: Warning, When: "A clock differs by more than " + Span(ClockOff) + " from the majority of the servers and the bucket. In a tie, the bucket's clock counts as right. `redoubt doctor` also compares each clock with that of its own machine."},
+			{Severity: Warning, When: "A clock differs by more than " + Span(ClockOff) + " from the majority of the servers and the bucket. In a tie, the bucket's clock counts as right. `redoubt doctor` also warns of a clock that differs from its own machine's by more than " + Span(ReviewedClockOff) + "."},
 		},
 		Impact: "A primary whose clock is ahead deletes keys before their expiry time. One whose clock is behind sets expiry times that are too early for the next primary. " +
 			"With a large difference, machines reject each other's certificates, and the bucket may reject their requests.",
@@ -76,7 +81,7 @@ var riskRows = []Row{
 		Levels: []Level{{Severity: Warning, When: fmt.Sprintf("In %d measurements in a row, which are a few seconds apart, the mean fsync of an etcd member takes at least %s, and %d times as long as on another server. "+
 			"One measurement is enough while requests to etcd time out. Without a faster server, the threshold is %s in %d measurements. "+
 			"`redoubt doctor` also reports a member whose 99th percentile exceeds %s during its check.",
-			SlowSyncRounds, Span(SlowSync), SlowSyncFactor, Span(VerySlowSync), VerySlowSyncRounds, Span(SlowFsync))}},
+			SlowSyncRounds, Span(SlowSync), SlowSyncFactor, Span(VerySlowSync), VerySlowSyncRounds, Span(ReviewedFsync))}},
 		Impact: "If the member is etcd's leader, writes to all clusters are slow, and primaries may lose their leases. A slow follower matters once another voter fails.",
 		Advice: "Stop other programs that use the disk of {machine}, or give it a faster one. If writes are slow and another voter is faster, `redoubt server restart {machine}` hands etcd's leadership over.",
 		Steps: []string{
