@@ -29,7 +29,7 @@ func (r *Relay) serveProbe(t *tlsconn.Conn) error {
 		client := channel.Passed{Client: t.RemoteAddr().String(), Local: t.LocalAddr().String(), TLS: !r.cfg.Plain, Reader: r.cfg.Reader, Cluster: r.cfg.Cluster}
 		a := r.probeNode(channel.PeerKey(t.ConnectionState()), client)
 		if a.Outcome != insight.Unknown && !a.Outcome.Fails() { // so a node has accepted the key
-			a.RelayFailures = r.failures.Load()
+			a.RelayFailures = r.failures.total.Load()
 		}
 		return a
 	}))

@@ -2,7 +2,9 @@ package relay
 
 import (
 	"errors"
+	"log/slog"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/redoubtdb/redoubt/node/internal/forward/channel"
@@ -58,7 +60,21 @@ func (r *Relay) countClose(why resume.Reason) {
 	if r.cfg.Resumptions != nil && why != resume.Ended && r.ctx.Err() == nil {
 		r.cfg.Resumptions.closed.WithLabelValues(string(why)).Inc()
 		if why != resume.ClientGone { // a load balancer's check looks the same
-			r.failures.Add(1)
+			r.failures.add(r.cfg.Logger, "reason", why)
 		}
+	}
+}
+
+// failures are the connections that a relay has refused or closed abnormally.
+type failures struct {
+	total  atomic.Uint64
+	logged atomic.Pointer[time.Time]
+}
+
+// add counts one, and logs one a minute. A sidecar often has no metrics, and only the log has a client's address.
+func (f *failures) add(log *slog.Logger, attributes ...any) {
+	f.total.Add(1)
+	if last := f.logged.Load(); (last == nil || time.Since(*last) >= time.Minute) && f.logged.CompareAndSwap(last, new(time.Now())) {
+		log.Warn("refused or closed a client's connection; further cases are logged once a minute", attributes...)
 	}
 }

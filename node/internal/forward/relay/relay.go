@@ -120,8 +120,8 @@ type Relay struct {
 	turns    chan struct{} // see reachInTurn
 	advanced progress      // of those turns
 	refusal  lastRefusal
-	probes   atomic.Int32  // how many of conns are probes
-	failures atomic.Uint64 // connections that were refused or closed abnormally
+	probes   atomic.Int32 // how many of conns are probes
+	failures failures
 
 	mu        sync.Mutex
 	conns     map[net.Conn]struct{} // nil: closed
@@ -169,7 +169,7 @@ func (r *Relay) run(nc net.Conn, moved bool, arrive func() (*Client, error)) {
 	defer r.mu.Unlock()
 	full := len(r.conns)-min(int(r.probes.Load()), maxProbes) >= r.cfg.Most()
 	if full {
-		r.failures.Add(1)
+		r.failures.add(r.cfg.Logger, "addr", nc.RemoteAddr(), "err", channel.ErrFull)
 	}
 	if r.conns == nil || full && moved {
 		nc.Close()
@@ -241,13 +241,15 @@ func (r *Relay) receive(nc net.Conn) (*Client, error) {
 	}
 	switch overTLS := first[0] == channel.RecordHandshake; {
 	case overTLS && r.cfg.Handshake == nil, !overTLS && !r.cfg.Plain:
-		return nil, errors.New("the client uses TLS on a plain port, or the reverse")
+		err := errors.New("the client uses TLS on a plain port, or the reverse")
+		r.failures.add(r.cfg.Logger, "addr", nc.RemoteAddr(), "err", err)
+		return nil, err
 	case !overTLS:
 		return &Client{Conn: nc, Early: first}, nil
 	}
 	served, err := r.cfg.Handshake(channel.Unread(nc, first))
 	if errors.Is(err, tlsconn.ErrHandshake) {
-		r.failures.Add(1)
+		r.failures.add(r.cfg.Logger, "addr", nc.RemoteAddr(), "err", err)
 	} else if t, ok := served.(*tlsconn.Conn); ok && err == nil && channel.IsProbe(t.ConnectionState()) {
 		return nil, r.serveProbe(t)
 	}
@@ -272,7 +274,7 @@ func (r *Relay) converse(c *Client) (err error) {
 		link, err := r.reachUnlessGone(c)
 		if err != nil {
 			if c.State == nil && !errors.Is(err, errClientGone) {
-				r.failures.Add(1)
+				r.failures.add(r.cfg.Logger, "addr", c.Conn.RemoteAddr(), "err", err)
 			}
 			switch {
 			case c.State != nil: // it would take an error for a reply
