@@ -2,6 +2,7 @@ package health
 
 import (
 	"context"
+	"slices"
 	"strings"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
@@ -42,9 +43,11 @@ func ReadControlFindings(ctx context.Context, etcd clientv3.KV) (f ControlFindin
 }
 
 func (s subject) checkControlPlane(f *Fleet) {
-	if !f.Elected {
+	switch {
+	case !f.Elected && slices.ContainsFunc(s.machines, func(m Machine) bool { return m.Restarting }):
+	case !f.Elected:
 		s.add(condition.NoControlPlane, warning, "no control plane is the leader, so failed nodes are not replaced and no backups are taken")
-	} else if f.Control.Halted != "" {
+	case f.Control.Halted != "":
 		s.add(condition.ControlPlaneHalted, critical, "%s", f.Control.Halted)
 	}
 	for _, name := range f.Control.Differing {

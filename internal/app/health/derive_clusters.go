@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/redoubtdb/redoubt/control/spec"
@@ -74,7 +75,7 @@ func (s subject) checkShard(c Cluster, shard admin.ShardStatus) {
 	case shard.Leader == nil && len(c.NeedsRecovery) > 0:
 		s.advise(condition.NoPrimary, critical, s.part+" has no primary", "Recover the cluster first.")
 	case shard.Leader == nil:
-		s.add(condition.NoPrimary, critical, "%s has no primary", s.part)
+		s.add(condition.NoPrimary, critical, "%s has no primary%s", s.part, c.unregistered(shard.Shard))
 	case m != nil && m.Recovering:
 		s.add(condition.SlotsUnserved, critical, "%s holds requests until all other shards have acknowledged its recovery", s.part)
 	case primary == nil:
@@ -122,15 +123,28 @@ func (s subject) checkPrimary(r insight.Report, shard admin.ShardStatus) {
 	}
 }
 
-// headAge returns for how long a primary's log head has not been empty.
+// headAge returns for how long a primary has run with entries in its log head. In a long gap between two samples, the
+// process was frozen, and could not try to upload.
 func headAge(samples []insight.Sample) (age time.Duration) {
-	for _, sample := range slices.Backward(samples) {
-		if sample.HeadBytes == 0 {
-			break
+	const longestGap = 20 * time.Second
+	for i := len(samples) - 1; i > 0 && samples[i].HeadBytes > 0 && samples[i-1].HeadBytes > 0; i-- {
+		if gap := time.Duration(samples[i].Time-samples[i-1].Time) * time.Millisecond; gap <= longestGap {
+			age += gap
 		}
-		age = time.Duration(samples[len(samples)-1].Time-sample.Time) * time.Millisecond
 	}
 	return age
+}
+
+// unregistered returns a clause for each node of a shard whose process exists although etcd does not list it.
+func (c Cluster) unregistered(shard int) string {
+	var clauses []string
+	for _, p := range c.Processes {
+		if p.Shard == shard && p.AgentUp && p.Status.PID != 0 && !slices.ContainsFunc(c.Nodes, func(n Node) bool { return n.ID == p.Node }) {
+			clauses = append(clauses, fmt.Sprintf("; %s (process %d on %s) is starting, frozen or cut off from etcd", p.Node, p.Status.PID, p.Machine))
+		}
+	}
+	slices.Sort(clauses)
+	return strings.Join(clauses, "")
 }
 
 func (s subject) checkNode(c Cluster, n Node) {
@@ -155,6 +169,8 @@ func (s subject) checkNode(c Cluster, n Node) {
 	case planned && (a.Err != nil || a.Busy):
 	case errors.Is(a.Err, ErrLogin):
 		s.reportLogin(n)
+	case a.Err != nil && strings.HasSuffix(a.Err.Error(), "remote error: tls: bad certificate"):
+		s.add(condition.ReportMissing, unknown, "node %s has not read this check's key from etcd, perhaps because its etcd member has just failed", n.ID)
 	case a.Err != nil:
 		s.add(condition.ReportMissing, unknown, "node %s: %v", n.ID, a.Err)
 	case a.Vitals == nil:

@@ -45,7 +45,7 @@ func healthy() *fixture {
 	}
 	node := func(role string) Node {
 		return Node{etcdfence.NodeInfo{ID: role, Role: role}, observer.Answer{Report: insight.Report{
-			MaxMemory: 100, HeadLimit: 100, Samples: []insight.Sample{{HeadBytes: 1}, {Time: 40_000, HeadBytes: 1}},
+			MaxMemory: 100, HeadLimit: 100, Samples: []insight.Sample{{HeadBytes: 1}, {Time: 20_000, HeadBytes: 1}, {Time: 40_000, HeadBytes: 1}},
 			Vitals: &insight.Vitals{Time: now, Policy: "noeviction", SegmentAge: 10 * time.Second},
 		}}}
 	}
@@ -127,6 +127,7 @@ var _ = register([]deriveCase{
 	{"full cache", "", func(f *fixture) { f.primary.Vitals.DataBytes, f.primary.Vitals.Policy = 100, "allkeys-lru" }},
 	{"revoked keys", "critical BucketUnreachable shop", func(f *fixture) { f.primary.Vitals.StoreError = "x" }},
 	{"not sealing", "critical SealingStalled shop", func(f *fixture) { f.shard.SealedAt = now.Add(-day) }},
+	{"primary was frozen", "", func(f *fixture) { f.shard.SealedAt, f.primary.Samples[1].Time = now.Add(-day), 1000 }},
 	{"write after idling", "", func(f *fixture) { f.shard.SealedAt, f.primary.Samples[0].HeadBytes = now.Add(-day), 0 }},
 	{"long segments", "", func(f *fixture) { f.shard.SealedAt, f.primary.Vitals.SegmentAge = now.Add(-day), time.Minute }},
 	{"burst", "warning HeadFilling shop", func(f *fixture) { f.primary.Vitals.HeadBytes = 51; f.lasting(time.Minute) }},

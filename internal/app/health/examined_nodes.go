@@ -67,7 +67,7 @@ func (s subject) reviewLimits(n Node, primary bool) {
 	case v.Clients*100 > v.MaxClients*condition.ClientsUsedPercent:
 		s.add(condition.ClientsNearLimit, warning, "%s has %d of at most %d clients", n.ID, v.Clients, v.MaxClients)
 	case v.MaxClients < condition.FewClients:
-		s.advise(condition.LimitsUnsafe, warning, fmt.Sprintf("%s accepts only %d clients", n.ID, v.MaxClients), "Unless this is intended, raise its open-file limit (LimitNOFILE, ulimit -n).")
+		s.advise(condition.LimitsUnsafe, warning, fmt.Sprintf("%s accepts only %d clients", n.ID, v.MaxClients), "Unless this is intended, raise maxclients, or the open-file limit that caps it (LimitNOFILE, ulimit -n).")
 	}
 	if !s.found(reached...) && !shard.found(reached...) {
 		s.passSince(before, "%s, and has %d of %d clients", use, v.Clients, v.MaxClients)

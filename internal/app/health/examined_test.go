@@ -142,7 +142,9 @@ var examinedCases = []struct {
 	{"warning ClockSkew", "clocks", "2s ahead", func(d *byHand) { d.clock.Said = now.Add(2 * time.Second) }},
 	{"critical ClockSkew", "clocks", "1h0m0s behind", func(d *byHand) { d.clock.Said = now.Add(-time.Hour) }},
 	{"", "", "a slow answer", func(d *byHand) { d.clock.Said, d.clock.Answered = now.Add(5*time.Minute), now.Add(time.Hour) }},
-	{"", "", "a coarse clock", func(d *byHand) { d.clock.Said, d.clock.Step = now.Add(-condition.ReviewedClockOff-time.Second), time.Second }},
+	{"", "", "a coarse clock", func(d *byHand) {
+		d.clock.Said, d.clock.Step = now.Add(-condition.ReviewedClockOff-time.Second), time.Second
+	}},
 	{"unknown ReportMissing", "clocks", "clock", func(d *byHand) { d.clock.Said = time.Time{} }},
 	{"warning CertificateExpiring", "certificates", "in 13 days", func(d *byHand) { d.cert.All[0].Until = now.Add(13 * day) }},
 	{"", "", "short-lived", func(d *byHand) { d.cert.All[0] = Validity{now, now.Add(day)} }},

@@ -13,6 +13,7 @@ import (
 // Process is a node that the control plane has assigned to a machine, whether or not it runs.
 type Process struct {
 	fleet.Assignment
+	Machine string
 	AgentUp bool
 	Status  fleet.Status // zero until the agent has reported
 }
@@ -21,7 +22,7 @@ func processesOf(cluster string, hosts fleet.Overview) (all []Process) {
 	for host, assigned := range hosts.Assigned {
 		for node, a := range assigned {
 			if a.Cluster == cluster {
-				all = append(all, Process{a, hosts.Hosts[host].ID != "", hosts.Statuses[host][node]})
+				all = append(all, Process{a, host, hosts.Hosts[host].ID != "", hosts.Statuses[host][node]})
 			}
 		}
 	}

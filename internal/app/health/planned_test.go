@@ -1,6 +1,7 @@
 package health
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -13,7 +14,7 @@ func (f *fixture) requested(ago time.Duration) *Process {
 	f.cluster.Version, f.cluster.Updated = 2, now.Add(-ago)
 	for _, n := range f.cluster.Nodes {
 		f.cluster.Processes = append(f.cluster.Processes, Process{
-			fleet.Assignment{Node: n.ID, Goal: fleet.Run, Generation: 1}, true, fleet.Status{Generation: 1, PID: 1, State: fleet.Running, Started: now.Add(-day)},
+			fleet.Assignment{Node: n.ID, Goal: fleet.Run, Generation: 1}, "a", true, fleet.Status{Generation: 1, PID: 1, State: fleet.Running, Started: now.Add(-day)},
 		})
 	}
 	return &f.cluster.Processes[1]
@@ -47,6 +48,7 @@ var _ = register([]deriveCase{
 		f.cluster.Version = 1
 	}},
 	{"server restarts", "", func(f *fixture) { f.silence(1); f.Installation.Machines[1].Restarting = true }},
+	{"control plane restarts with its server", "", func(f *fixture) { f.machine.Restarting, f.Fleet.Elected = true, false }},
 	{"other server fails in a restart", "warning MachineDown c", func(f *fixture) { f.silence(1, 2); f.Installation.Machines[1].Restarting = true }},
 	{"full disk in a restart", "critical DiskSpace a", func(f *fixture) { f.machine.Restarting, f.machine.Vitals.Disks[0].Free = true, 0 }},
 })
@@ -57,5 +59,14 @@ func TestRestartingServerIsNotCalledHealthy(t *testing.T) {
 	f.machine.Restarting = true
 	if state, _ := Derive(f.Facts).OfMachine("a"); state != unknown {
 		t.Error(state)
+	}
+}
+
+func TestFrozenNodeIsNamed(t *testing.T) {
+	f := healthy()
+	node := f.requested(time.Hour).Node
+	f.shard.Leader, f.cluster.Nodes = nil, nil
+	if c := Derive(f.Facts).Conditions[0]; !strings.Contains(c.Message, node+" (process 1 on a)") {
+		t.Errorf("%+v", c)
 	}
 }

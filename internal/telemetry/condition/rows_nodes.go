@@ -13,6 +13,8 @@ var nodeRows = []Row{
 			"Run `redoubt cluster show {cluster}`, which lists the nodes, their machines and what they are waiting for.",
 			"On each of those machines that is down, run `systemctl start redoubt-server`.",
 			"If a node is loading, wait for it. It needs [the bucket](#bucketunreachable) and [the master key](disaster-recovery.md#the-encryption-key-is-unavailable).",
+			"If the condition names a process, check its state with `ps` on that machine. Resume a stopped process (state T) with SIGCONT. " +
+				"If it hangs, and neither etcd nor the bucket has a condition, kill it. The agent starts it again.",
 			"If a node keeps exiting, read `/var/lib/redoubt-server/agent/nodes/NODE/log` on its machine, and [look up the error](disaster-recovery.md#find-your-runbook).",
 			"If the installation was rebuilt from mirrors and this cluster had none, there is no data to recover. Delete the cluster and create it again, with the commands that `redoubt status` prints.",
 		},

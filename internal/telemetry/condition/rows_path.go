@@ -94,9 +94,10 @@ var pathRows = []Row{
 		Area:   AreaNodes,
 		Levels: []Level{{Severity: Warning, When: fmt.Sprintf("For about half a minute, a node or relay has refused or cut off connections at a rate of at least %d a minute.", FailuresPerMinute)}},
 		Impact: "Some clients cannot connect, or lose their connections. A single misconfigured client can cause this.",
-		Advice: "Look for clients with an outdated CA, and check maxclients and the limits on clients' buffers.",
+		Advice: "Look for clients without TLS or with an outdated CA, and check maxclients and the limits on clients' buffers.",
 		Steps: []string{
-			"Send `INFO stats` to the node twice, a few seconds apart.",
+			"If the condition names a relay, read `/var/lib/redoubt-server/agent/nodes/relay/log` on its machine. Once a minute, it gives the cause of a failure, usually with the client's address.",
+			"Send `INFO stats` to the named node, or else to the primary, twice, a few seconds apart.",
 			"If `rejected_connections` grows, the node is at `maxclients` from time to time. Follow [ClientsRefused](#clientsrefused).",
 			"If `client_output_buffer_limit_disconnections`, `client_query_buffer_limit_disconnections` or `evicted_clients` grows, " +
 				"find the clients with large buffers in `CLIENT LIST`. Fix them, or raise the limit.",

@@ -46,7 +46,8 @@ func (r Result) followedBy(v insight.Verdict, node string, took time.Duration, n
 	if node != r.Node {
 		r.streak = insight.Streak{}
 	}
-	v = r.streak.Add(v, now.Add(-took), now)
+	// A probe gives up sooner than that. If it took longer, this machine has stalled, and not the path.
+	v = r.streak.Add(v, now.Add(-min(took, Every/2)), now)
 	return Result{Verdict: v, Node: node, Took: took, ended: now, streak: r.streak}
 }
 

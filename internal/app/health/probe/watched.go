@@ -59,6 +59,9 @@ func (w *watched) run(ctx context.Context) {
 	for due := time.Now().Add(rand.N(Every)); ctx.Err() == nil; {
 		now := time.Now()
 		c := w.round(ctx, !now.Before(due))
+		if ctx.Err() != nil { // the server is stopping, which says nothing about the cluster
+			return
+		}
 		w.last.Store(&c)
 		for ; !now.Before(due); due = due.Add(Every) {
 			w.metrics.Record(name, c)

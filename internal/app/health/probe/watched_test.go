@@ -130,3 +130,21 @@ func TestEndpointIsVerifiedByTheNameThatClientsUse(t *testing.T) {
 		}
 	}
 }
+
+func TestOwnStallOrStopIsNoOutage(t *testing.T) {
+	down := insight.Verdict{Outcome: insight.Down}
+	if r := (Result{}).followedBy(down, "n1", time.Minute, time.Now()); r.For >= condition.RefusalGrace {
+		t.Errorf("one probe counts as an outage of %v", r.For)
+	}
+	ctx, stop := context.WithCancel(t.Context())
+	defer stop()
+	w := &watched{metrics: NewMetrics(), read: func(context.Context) (targets, error) { return targets{serves: true}, nil }}
+	w.probe = func(context.Context, observer.ProbeTarget) (insight.ProbeAnswer, time.Duration) {
+		stop()
+		return insight.ProbeAnswer{Verdict: down}, 0
+	}
+	w.endpoint.Store(&fleet.Endpoint{Cluster: "shop", PrimaryPort: 1})
+	if w.run(ctx); w.results().fails() {
+		t.Error("a cancelled probe counts as a failure")
+	}
+}
