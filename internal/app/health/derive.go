@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/redoubtdb/redoubt/control/spec"
 	"github.com/redoubtdb/redoubt/control/wire"
 	"github.com/redoubtdb/redoubt/internal/base/bytesize"
 	"github.com/redoubtdb/redoubt/internal/storage/verdict"
@@ -36,6 +37,7 @@ func derive(f Facts, checks *[]Check) wire.Health {
 	case f.Fleet.Err != nil:
 		all.in("clusters").add(condition.ReportMissing, unknown, "the clusters cannot be read from etcd: %v", f.Fleet.Err)
 	default:
+		all.hosts = f.Fleet.Hosts
 		all.checkControlPlane(f.Fleet)
 		for _, c := range f.Fleet.Clusters {
 			all.ofCluster(c.Spec.Name).checkCluster(c)
@@ -60,6 +62,7 @@ type subject struct {
 	cluster, machine, part string
 
 	machines []Machine // whose probes checkPath reads
+	hosts    map[string]spec.Host
 }
 
 func (s subject) ofCluster(name string) subject {

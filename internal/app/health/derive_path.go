@@ -41,6 +41,7 @@ func (s subject) checkPath(c Cluster) {
 	}
 	s.checkServedCertificates(witnesses)
 	s.checkEndpoints(c, serving, witnesses)
+	s.checkMissingEndpoint(c)
 	s.checkFailureRates(c, witnesses)
 	if len(unprobed) > 0 && !s.reports(unknown, condition.ReportMissing) {
 		s.in("probes").advise(condition.ReportMissing, unknown, "it is unknown whether clients can write: "+strings.Join(unprobed, "; "),
@@ -57,9 +58,8 @@ func (s subject) reports(severity wire.Severity, codes ...string) bool {
 
 // witnesses returns the machines with current results, and why others that should have some do not.
 func (s subject) witnesses(c Cluster) (all []witness, unprobed []string) {
-	hasEndpoint := c.Status.PrimaryPort != 0 || c.Spec.ClusterMode == spec.ModeEnabled && c.Status.ClusterEndpoint.Port != 0
 	for _, m := range s.machines {
-		if !hasEndpoint || !m.Up || m.Restarting || m.Vitals == nil || m.Status == "removing" {
+		if !c.hasEndpoint() || !m.Up || m.Restarting || m.Vitals == nil || m.Status == "removing" {
 			continue
 		}
 		report := m.Vitals.Probes
@@ -252,6 +252,21 @@ func (s subject) checkEndpoints(c Cluster, serving map[int]Node, witnesses []wit
 			s.machine = w.name
 			s.add(condition.EndpointDown, severity, "the endpoint fails on %s%s: %s", w.name, others, v.Detail)
 			s.raiseMachineState(severity)
+		}
+	}
+}
+
+func (c Cluster) hasEndpoint() bool {
+	return c.Status.PrimaryPort != 0 || c.Spec.ClusterMode == spec.ModeEnabled && c.Status.ClusterEndpoint.Port != 0
+}
+
+// checkMissingEndpoint reports the machines that keep a new cluster from getting an endpoint, which no probe can see.
+func (s subject) checkMissingEndpoint(c Cluster) {
+	for _, m := range s.machines {
+		if h, ok := s.hosts[m.Name]; ok && h.FirstEndpointPort == 0 && !c.hasEndpoint() && m.Up && !m.Restarting && m.Problem == "" {
+			s.machine = m.Name
+			s.add(condition.EndpointDown, warning, "the endpoint fails on %s: %s", m.Name, probe.NoRelay(s.cluster))
+			s.raiseMachineState(warning)
 		}
 	}
 }

@@ -37,7 +37,7 @@ func healthy() *fixture {
 	later := now.Add(365 * day)
 	in, fleet := &Installation{Quorum: true}, &Fleet{Elected: true, Hosts: map[string]spec.Host{}}
 	for _, name := range []string{"a", "b", "c"} {
-		fleet.Hosts[name] = spec.Host{ID: name}
+		fleet.Hosts[name] = spec.Host{ID: name, FirstEndpointPort: 1}
 		in.Machines = append(in.Machines, Machine{
 			MachineHealth: wire.MachineHealth{Name: name, Certificates: later}, Up: true, Voter: true, Serving: true,
 			Vitals: &Vitals{Disks: []wire.Disk{{Free: 9 << 30, Total: 1 << 40}}, EtcdQuota: 400, BucketChecked: true, CAExpiry: later},
@@ -90,6 +90,7 @@ var _ = register([]deriveCase{
 	{"dead voter", "warning MachineDown a", func(f *fixture) { f.machine.Up = false }},
 	{"dead member", "warning VoterDown a", func(f *fixture) { f.machine.Serving = false }},
 	{"waiting", "warning MachineNotReady a", func(f *fixture) { f.machine.Problem = "x" }},
+	{"no relay for a new cluster", "warning EndpointDown ashop", func(f *fixture) { f.Fleet.Hosts["a"] = spec.Host{ID: "a"} }},
 	{"dead agent", "warning AgentDown a", func(f *fixture) { delete(f.Fleet.Hosts, "a") }},
 	{"halted", "critical ControlPlaneHalted", func(f *fixture) { f.Fleet.Control.Halted = "why" }},
 	{"corrupt member", "critical EtcdMembersDiffer", func(f *fixture) { f.Fleet.Control.Differing = []string{"main"} }},

@@ -17,6 +17,7 @@ var etcdRows = []Row{
 			"Run `redoubt status` on each server that you can reach. If only one reports this condition, it is cut off and the others still serve: repair its network.",
 			"On each machine that is down, run `systemctl start redoubt-server`. If the servers are running, repair the network between them. " +
 				"Writes resume about three seconds after the quorum.",
+			"If the network works, an etcd process may be frozen or wait for its disk. `ps` shows its state as T or D. Repair the disk, and restart the service on that machine.",
 			"Only if most voters are lost for good, run `redoubt recover --all --force`, as described under [etcd is lost](disaster-recovery.md#etcd-is-lost).",
 		},
 		Done:   "`redoubt status` no longer shows `NoQuorum`, and every cluster accepts a write.",

@@ -49,7 +49,7 @@ var pathRows = []Row{
 		Area: AreaMachines,
 		Levels: []Level{
 			{Severity: Critical, When: "The cluster's endpoint has failed its [probes](availability.md) for " + Span(RefusalGrace) + ", and works on no machine."},
-			{Severity: Warning, When: "It has failed for that long on one machine, and works on another."},
+			{Severity: Warning, When: "It has failed for that long on one machine, and works on another. Or a new cluster has no endpoint, because a machine's relay does not answer."},
 		},
 		Impact: "Clients cannot connect through that machine. If the cluster's URL or a floating address points at it, the application is down.",
 		Advice: "On {machine}, check which program has the endpoint's ports (`ss -ltnp`), and that the firewall allows connections to the nodes.",
