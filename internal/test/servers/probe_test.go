@@ -2,15 +2,19 @@ package servers
 
 import (
 	"context"
+	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"net"
 	"net/http"
 	"strings"
+	"syscall"
 	"testing"
 
 	"github.com/redis/go-redis/v9"
 
+	"github.com/redoubtdb/redoubt/internal/app/machine/home"
 	"github.com/redoubtdb/redoubt/internal/telemetry/condition"
 	"github.com/redoubtdb/redoubt/internal/test/cluster"
 	"github.com/redoubtdb/redoubt/internal/test/runbooks"
@@ -55,6 +59,32 @@ func TestProbesOfAServer(t *testing.T) {
 	must(t, err)
 	contains(t, string(page), `cluster="shop",path="endpoint",result="ok"`, `cluster="shop",path="primary",result="ok"`,
 		`cluster="cache",path="endpoint",result="down"`, `redoubt_probe_duration_seconds_count{cluster="shop"`)
+}
+
+func TestFrozenRelayFailsACreation(t *testing.T) {
+	testenv.Exhaustive(t)
+	m := newMachine(t, "a", testenv.Redoubt(t))
+	m.Start(m.InitArgs(stores.StartVersityGW(t))...).AwaitReady()
+	var relay struct{ PID int }
+	must(t, json.Unmarshal([]byte(m.read(home.Agent+"/nodes/relay/pid")), &relay))
+	if relay.PID <= 0 {
+		t.Fatal("the relay has no process")
+	}
+	must(t, syscall.Kill(relay.PID, syscall.SIGSTOP))
+	defer syscall.Kill(relay.PID, syscall.SIGCONT)
+	awaitWithout := func(text string, command ...string) {
+		testenv.Eventually(t, patience, text+" to disappear", func(context.Context) error {
+			if out, _ := cluster.Run(t, m.Command(command...)); strings.Contains(out, text) {
+				return errors.New(out)
+			}
+			return nil
+		})
+	}
+	awaitWithout("first_endpoint_port", "host", "ls", "--json")
+	contains(t, m.Run(1, "cluster", "create", "shop", "--num-replicas-per-shard", "0", "--wait"), "fails on machine a", "no endpoint yet")
+	m.AwaitOutput("status", "EndpointDown")
+	must(t, syscall.Kill(relay.PID, syscall.SIGCONT))
+	awaitWithout("EndpointDown", "status")
 }
 
 func TestDrillWritesRefused(t *testing.T) {
