@@ -12,7 +12,7 @@ import (
 func TestHealthAdviceParses(t *testing.T) {
 	t.Parallel()
 	files, _ := filepath.Glob("../../../internal/app/health/*.go")
-	values, checked := strings.NewReplacer(" SIZE", " 1GiB", " NAME", " name", " N", " 1"), 0
+	values, checked := strings.NewReplacer(" SIZE", " 1GiB", " NAME", " name", " N", " 1", "%d", "1"), 0
 	for _, file := range files {
 		source, err := os.ReadFile(file)
 		if err != nil {

@@ -28,7 +28,7 @@ func (l lastScrub) reportUnreadable(s subject, f damage.Finding) {
 	case f.Kind == damage.DataKey:
 		effect, first = "a recovery from the bucket would fail", ""
 	case f.Kind != damage.Record:
-		first += "Unless they or a mirror replace it within minutes, run `redoubt snapshot create --from-node`. "
+		first += "Unless they or a mirror replace it within minutes, run `redoubt snapshot create --from-node ADDRESS` with the primary's address. "
 	}
 	s.advise(condition.StorageDamaged, level, fmt.Sprintf("the storage of %s has an unreadable object: %v; %s", l.Of, f, effect),
 		first+checkUnreadable+" The finding ends by itself when the object is readable or has expired.")
@@ -51,7 +51,7 @@ func (l lastScrub) check(s subject) {
 				"Move the damaged object out of the cluster's prefix. The primary then stores the key again, from etcd. After two minutes, run "+verify+".")
 		case f.Critical:
 			s.advise(condition.StorageDamaged, critical, text+"; no node could restart",
-				"Do not restart nodes. Unless they or a mirror repair it within minutes, restore the object or run `redoubt snapshot create --from-node`. Then run "+verify+".")
+				"Do not restart nodes. Unless they or a mirror repair it within minutes, restore the object or run `redoubt snapshot create --from-node ADDRESS` with the primary's address. Then run "+verify+".")
 		default:
 			s.advise(condition.StorageDamaged, warning, text+"; the current data does not depend on it",
 				"Restore the object from a copy, remove the damaged snapshot, or wait until it expires. Then run "+verify+".")

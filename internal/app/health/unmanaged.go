@@ -52,7 +52,7 @@ type deployment struct {
 // fit completes advice. It is written for servers, and is replaced where its commands would not work.
 func (s subject) fit(row condition.Row, advice string) string {
 	needsServer := strings.Contains(advice, "redoubt server") || strings.Contains(advice, "redoubt-server")
-	needsControl := advice == row.Advice || strings.Contains(advice, "`redoubt cluster ") || strings.Contains(advice, "`redoubt parameter-group ")
+	needsControl := advice == row.Advice || strings.Contains(advice, "redoubt cluster ") || strings.Contains(advice, "redoubt parameter-group ")
 	if s.serverless && (needsServer || s.unmanaged && needsControl) {
 		advice = cmp.Or(row.AdviceByHand(), advice)
 	}
