@@ -174,6 +174,13 @@ func TestProbeLeavesNoTrace(t *testing.T) {
 	n, c := p.node, talk(t, p.node)
 	c.Get("CONFIG SET maxmemory-policy allkeys-lru")
 	c.Get("SET k v")
+	c.Conn.Close() // an idle client's empty read would be counted at some later time
+	testenv.Eventually(t, time.Minute, "the client to leave", func(context.Context) error {
+		if left := n.server.Clients(); left > 0 {
+			return fmt.Errorf("%d clients are left", left)
+		}
+		return nil
+	})
 	n.settings.Engine.Memory.Store(1) // unlike CONFIG SET, this leaves the eviction to the next command
 	p.await(insight.Accepted)
 	traces := func() string {
