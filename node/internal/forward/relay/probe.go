@@ -35,7 +35,7 @@ func (r *Relay) serveProbe(t *tlsconn.Conn) error {
 	}))
 }
 
-// probeNode retries as dialUntilTaken does. It always connects anew: a shared link would hide that no further one can be opened.
+// probeNode retries as dialUntilTaken does. It always opens a new connection: a shared link would hide that no further one can be opened.
 func (r *Relay) probeNode(observer string, client channel.Passed) insight.ProbeAnswer {
 	ctx, cancel := context.WithTimeout(r.ctx, probeFor)
 	defer cancel()
