@@ -8,6 +8,7 @@ import (
 
 	"github.com/redoubtdb/redoubt/control/wire"
 	"github.com/redoubtdb/redoubt/etcdfence"
+	"github.com/redoubtdb/redoubt/internal/base/wallclock"
 	"github.com/redoubtdb/redoubt/internal/etcd/etcdset"
 	"github.com/redoubtdb/redoubt/internal/telemetry/condition"
 )
@@ -55,7 +56,7 @@ func (s subject) checkInstallation(in Installation, fleet *Fleet) {
 			m.State = unknown
 		}
 		if m.Clock != nil {
-			m.ClockOffset = int64(m.Clock.From(Offset{correction, correction}).Certain() / time.Second)
+			m.ClockOffset = int64(m.Clock.From(wallclock.Offset{Min: correction, Max: correction}).Certain() / time.Second)
 		}
 		s.health.Machines = append(s.health.Machines, m.MachineHealth)
 	}

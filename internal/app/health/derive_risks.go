@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/control/spec"
+	"github.com/redoubtdb/redoubt/internal/base/wallclock"
 	"github.com/redoubtdb/redoubt/internal/telemetry/condition"
 )
 
@@ -41,14 +42,14 @@ func enumerate(names []string) string {
 
 // causes are the faults of one machine that show as symptoms on others. The maps are by machine.
 type causes struct {
-	skews     map[string]Skew   // "" is the bucket
-	slowDisks map[string]string // the evidence
+	skews     map[string]wallclock.Skew // "" is the bucket
+	slowDisks map[string]string         // the evidence
 }
 
 func findCauses(in Installation) causes {
-	c, clocks := causes{map[string]Skew{}, map[string]string{}}, in.Clocks()
+	c, clocks := causes{map[string]wallclock.Skew{}, map[string]string{}}, in.Clocks()
 	for _, clock := range clocks {
-		c.skews[clock.Machine] = SkewOf(clock.Offset, clocks)
+		c.skews[clock.Name] = wallclock.SkewOf(clock.Offset, clocks)
 	}
 	// One measurement is enough to explain a symptom that would otherwise be blamed on the wrong machine.
 	rounds := condition.SlowSyncRounds
@@ -98,7 +99,7 @@ func (c causes) quorumAdvice(machines []Machine) string {
 	return condition.Of(condition.NoQuorum).Advice
 }
 
-func (s Skew) describe() string {
+func describeSkew(s wallclock.Skew) string {
 	var names []string
 	for _, name := range s.Witnesses {
 		names = append(names, cmp.Or(name, "the bucket"))
@@ -113,9 +114,9 @@ func (s Skew) describe() string {
 	return fmt.Sprintf("%v %s %s", by, way, enumerate(names))
 }
 
-func (s subject) checkBucketClock(skew Skew) {
+func (s subject) checkBucketClock(skew wallclock.Skew) {
 	if skew.By != 0 {
-		s.in("bucket").advise(condition.ClockSkew, warning, "the bucket's clock is "+skew.describe(),
+		s.in("bucket").advise(condition.ClockSkew, warning, "the bucket's clock is "+describeSkew(skew),
 			"Run `timedatectl` on the servers, and check their source of time. If they are right, correct the clock of the object store.")
 	}
 }
@@ -123,9 +124,9 @@ func (s subject) checkBucketClock(skew Skew) {
 func (s subject) checkCauses(m Machine, c causes) {
 	switch skew := c.skews[m.Name]; {
 	case c.breaksTLS(m.Name):
-		s.add(condition.ClockSkew, critical, "the clock of %s is %s, so keys expire at the wrong time there, and certificates may be rejected", m.Name, skew.describe())
+		s.add(condition.ClockSkew, critical, "the clock of %s is %s, so keys expire at the wrong time there, and certificates may be rejected", m.Name, describeSkew(skew))
 	case skew.By != 0:
-		s.add(condition.ClockSkew, warning, "the clock of %s is %s, so keys expire at the wrong time there", m.Name, skew.describe())
+		s.add(condition.ClockSkew, warning, "the clock of %s is %s, so keys expire at the wrong time there", m.Name, describeSkew(skew))
 	}
 	if took := c.slowDisks[m.Name]; took != "" {
 		s.add(condition.DiskSlow, warning, "etcd's disk on %s is slow: an fsync takes %s", m.Name, took)

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/control/spec"
+	"github.com/redoubtdb/redoubt/internal/base/wallclock"
 	"github.com/redoubtdb/redoubt/internal/storage/level"
 )
 
@@ -21,7 +22,7 @@ func (f *fixture) clocks(wrong ...time.Duration) {
 	f.Installation.SeenFrom, f.Now = "a", now.Add(wrong[0])
 	for i, by := range wrong {
 		m := &f.Installation.Machines[i]
-		m.Clock, m.Vitals.BucketClock = &Offset{by - wrong[0], by - wrong[0]}, &Offset{-by, time.Second - by}
+		m.Clock, m.Vitals.BucketClock = &wallclock.Offset{Min: by - wrong[0], Max: by - wrong[0]}, &wallclock.Offset{Min: -by, Max: time.Second - by}
 	}
 }
 

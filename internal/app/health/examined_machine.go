@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/redoubtdb/redoubt/internal/base/wallclock"
 	"github.com/redoubtdb/redoubt/internal/telemetry/condition"
 )
 
@@ -41,7 +42,7 @@ type Clock struct {
 // offset is how far the clock is ahead at least, or behind if negative. A slow answer
 // makes a reading vague, never wrong.
 func (c Clock) offset() time.Duration {
-	return OffsetOf(c.Said, c.Step, c.Asked, c.Answered, c.Answered).Certain()
+	return wallclock.OffsetOf(c.Said, c.Step, c.Asked, c.Answered, c.Answered).Certain()
 }
 
 // Clocks are all readings.

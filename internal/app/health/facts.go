@@ -17,6 +17,7 @@ import (
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/app/admin"
 	"github.com/redoubtdb/redoubt/internal/app/health/probe"
+	"github.com/redoubtdb/redoubt/internal/base/wallclock"
 	"github.com/redoubtdb/redoubt/internal/storage/clusterlog"
 	"github.com/redoubtdb/redoubt/internal/storage/level"
 	"github.com/redoubtdb/redoubt/internal/storage/region/mirror"
@@ -51,7 +52,7 @@ type Installation struct {
 	Pending    string // what an operator has yet to do for a rotation or a changed setting
 	Machines   []Machine
 	// BucketClock is the checking machine's own reading, if it has one.
-	BucketClock *Offset
+	BucketClock *wallclock.Offset
 }
 
 // Machine is one server. The State and Disks of its MachineHealth are not set.
@@ -62,7 +63,7 @@ type Machine struct {
 	Problem   string
 	Vitals    *Vitals // nil if it is down, or runs an earlier version
 	// Clock is relative to the checking machine's, or nil. It can be read even if TLS fails, so that Up is false.
-	Clock *Offset
+	Clock *wallclock.Offset
 	// Restarting is set during `redoubt server restart`, for at most condition.ServerRestartTime.
 	Restarting bool
 }
@@ -83,8 +84,8 @@ type Vitals struct {
 	Syncs         Syncs `json:"syncs_ns,omitempty"`
 
 	// Time is the machine's clock at the moment of its answer, and BucketClock is relative to that.
-	Time        time.Time `json:"time,omitzero"`
-	BucketClock *Offset   `json:"bucket_clock,omitempty"`
+	Time        time.Time         `json:"time,omitzero"`
+	BucketClock *wallclock.Offset `json:"bucket_clock,omitempty"`
 	// Only etcd's leader writes the heartbeat.
 	HeartbeatError      string            `json:"heartbeat_error,omitempty"`
 	HeartbeatFailingFor time.Duration     `json:"heartbeat_failing_for_ns,omitempty"`

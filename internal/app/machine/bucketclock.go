@@ -9,6 +9,7 @@ import (
 	"github.com/redoubtdb/redoubt/internal/app/health"
 	"github.com/redoubtdb/redoubt/internal/app/machine/founding"
 	"github.com/redoubtdb/redoubt/internal/base/backoff"
+	"github.com/redoubtdb/redoubt/internal/base/wallclock"
 	"github.com/redoubtdb/redoubt/internal/storage/bucketkeys"
 )
 
@@ -26,12 +27,12 @@ type bucketClock struct{ last atomic.Pointer[dateHeader] }
 type dateHeader struct{ said, asked, answered time.Time }
 
 // offset returns nil without a reading.
-func (c *bucketClock) offset() *health.Offset {
+func (c *bucketClock) offset() *wallclock.Offset {
 	d := c.last.Load()
 	if d == nil || time.Since(d.answered) > bucketClockLife {
 		return nil
 	}
-	return new(health.OffsetOf(d.said, time.Second, d.asked, d.answered, time.Now()))
+	return new(wallclock.OffsetOf(d.said, time.Second, d.asked, d.answered, time.Now()))
 }
 
 // follow keeps the reading current until ctx ends.

@@ -15,6 +15,7 @@ import (
 	"github.com/redoubtdb/redoubt/internal/app/machine/home"
 	"github.com/redoubtdb/redoubt/internal/app/machine/peer"
 	"github.com/redoubtdb/redoubt/internal/app/machine/roster"
+	"github.com/redoubtdb/redoubt/internal/base/wallclock"
 	"github.com/redoubtdb/redoubt/node/observer"
 )
 
@@ -108,11 +109,11 @@ func describeMachines(ctx context.Context, etcd clientv3.KV, peers peer.Client, 
 
 // measureMachine returns nil for what it cannot learn. It also reads the clock of a machine that seems to be down,
 // because that clock may be the reason.
-func measureMachine(ctx context.Context, peers peer.Client, m roster.Machine, up bool) (v *health.Vitals, _ *health.Offset) {
+func measureMachine(ctx context.Context, peers peer.Client, m roster.Machine, up bool) (v *health.Vitals, _ *wallclock.Offset) {
 	if asked := time.Now(); up {
 		if v, _ = peer.Vitals.Call(ctx, peers, m, peer.None{}); v != nil && !v.Time.IsZero() {
 			now := time.Now()
-			return v, new(health.OffsetOf(v.Time, 0, asked, now, now))
+			return v, new(wallclock.OffsetOf(v.Time, 0, asked, now, now))
 		}
 	}
 	ctx, cancel := context.WithTimeout(ctx, etcdTimeout/2)

@@ -3,11 +3,13 @@ package condition
 import (
 	"fmt"
 	"time"
+
+	"github.com/redoubtdb/redoubt/internal/base/wallclock"
 )
 
 // The thresholds of riskRows.
 const (
-	ClockOff = 30 * time.Second
+	ClockOff = wallclock.Tolerance
 	// ClockFarOff is where new certificates are not yet valid. S3 refuses requests soon after.
 	ClockFarOff = 10 * time.Minute
 

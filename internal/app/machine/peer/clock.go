@@ -8,8 +8,8 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/redoubtdb/redoubt/internal/app/health"
 	"github.com/redoubtdb/redoubt/internal/app/machine/roster"
+	"github.com/redoubtdb/redoubt/internal/base/wallclock"
 	"github.com/redoubtdb/redoubt/internal/crypto/tlsfiles"
 )
 
@@ -17,10 +17,10 @@ import (
 //
 // A wrong clock on either side makes certificates look expired or not yet valid, so that every route fails. This
 // request therefore presents no certificate, and checks the server's in all but its dates. It sends nothing secret.
-func (c Client) Clock(ctx context.Context, m roster.Machine) (health.Offset, error) {
+func (c Client) Clock(ctx context.Context, m roster.Machine) (wallclock.Offset, error) {
 	config, err := tlsfiles.Client{CAFile: c.caFile}.Config()
 	if err != nil {
-		return health.Offset{}, err
+		return wallclock.Offset{}, err
 	}
 	config.InsecureSkipVerify = true // VerifyConnection replaces it
 	config.VerifyConnection = func(s tls.ConnectionState) error {
@@ -33,16 +33,16 @@ func (c Client) Clock(ctx context.Context, m roster.Machine) (health.Offset, err
 	}
 	request, err := http.NewRequestWithContext(ctx, http.MethodHead, "https://"+m.ServerAddr(), nil)
 	if err != nil {
-		return health.Offset{}, err
+		return wallclock.Offset{}, err
 	}
 	once := newClient((&tls.Dialer{Config: config}).DialContext)
 	defer once.Close()
 	asked := time.Now()
 	r, err := once.transport.RoundTrip(request)
 	if err != nil {
-		return health.Offset{}, err
+		return wallclock.Offset{}, err
 	}
 	now := time.Now()
 	said, err := http.ParseTime(r.Header.Get("Date"))
-	return health.OffsetOf(said, time.Second, asked, now, now), errors.Join(err, r.Body.Close())
+	return wallclock.OffsetOf(said, time.Second, asked, now, now), errors.Join(err, r.Body.Close())
 }
