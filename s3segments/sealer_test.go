@@ -299,13 +299,15 @@ func TestSealerEndsBeforeTheTrim(t *testing.T) {
 	s, f := newFaulty(t, cfg)
 	entries := history(wal.Position{}, 1, 30, small)
 	h := newHead(t, cfg, entries[:20])
-	reached := make(chan struct{})
-	h.before = func(wal.Position) { close(reached) }
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	h.before = func(wal.Position) { cancel() } // in the Sealer's goroutine, so that it cannot retry first
 	h.fail = []error{errInjected}
-	_, stop := seal(t, s, h, 1<<20, time.Millisecond)
-	<-reached
-	h.before = nil
-	_ = stop()
+	first := NewSealer(SealerConfig{Shard: NewShard(s, 0), Head: h, Epoch: 1, Size: 1 << 20, Age: time.Millisecond})
+	tell(first, h.entries...)
+	if err := first.Run(ctx); !errors.Is(err, context.Canceled) {
+		t.Fatalf("run: %v", err)
+	}
 	if h.sealed.Seq != 0 {
 		t.Fatalf("sealed %v", h.sealed)
 	}
