@@ -40,7 +40,7 @@ func (u *unanswered) RoundTrip(r *http.Request) (*http.Response, error) {
 }
 
 func TestParallelReadsDependOnSegmentSize(t *testing.T) {
-	t.Parallel()
+	bubble.Parallel(t)
 	for _, c := range []struct{ size, prefetch, want int64 }{
 		{500, defaultPrefetch, MaxParallelReads},
 		{128 << 10, defaultPrefetch, 64},

@@ -4,10 +4,11 @@ import (
 	"context"
 	"errors"
 	"testing"
-	"testing/synctest"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/redoubtdb/redoubt/internal/test/bubble"
 )
 
 // twoMembers has a member "b" that lags, and gives one scripted answer after the other.
@@ -32,7 +33,7 @@ func (m *twoMembers) HashKV(_ context.Context, url string, revision int64) (*cli
 }
 
 func TestCompare(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		for answers, want := range map[string]string{
 			"=": "equal", "x=": "equal", "cc=": "equal", "x": "differ", "ccccxcx": "differ", "c": "unknown", "!": "unknown", "x!": "unknown",
 		} {
