@@ -72,7 +72,10 @@ func readEvents(r io.Reader) outcome {
 		}
 	}
 	for _, test := range slices.Sorted(maps.Keys(running)) {
-		kept.WriteString(strings.Join(running[test], ""))
+		// After a crash, dozens of tests that only waited for their turn would bury the cause.
+		if lines := running[test]; !strings.HasPrefix(lines[len(lines)-1], "=== PAUSE ") {
+			kept.WriteString(strings.Join(lines, ""))
+		}
 	}
 	o.output = kept.String()
 	return o

@@ -156,3 +156,13 @@ func TestCauseOfAFailureComesLast(t *testing.T) {
 		t.Errorf("got:\n%s", got)
 	}
 }
+
+func TestCrashIsNotBuriedByWaitingTests(t *testing.T) {
+	o := readEvents(strings.NewReader(`{"Action":"output","Test":"TestA","Output":"=== PAUSE TestA\n"}
+{"Action":"output","Test":"TestB","Output":"=== CONT  TestB\n"}
+{"Action":"output","Test":"TestB","Output":"panic: cause\n"}
+`))
+	if o.output != "=== CONT  TestB\npanic: cause\n" {
+		t.Errorf("got:\n%s", o.output)
+	}
+}
