@@ -8,13 +8,18 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"os"
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/redis/go-redis/v9"
 
+	"github.com/redoubtdb/redoubt/control/certs"
 	"github.com/redoubtdb/redoubt/internal/app/machine/home"
+	"github.com/redoubtdb/redoubt/internal/app/machine/member"
+	"github.com/redoubtdb/redoubt/internal/crypto/keywrap"
 	"github.com/redoubtdb/redoubt/internal/telemetry/condition"
 	"github.com/redoubtdb/redoubt/internal/test/cluster"
 	"github.com/redoubtdb/redoubt/internal/test/runbooks"
@@ -100,6 +105,33 @@ func TestDrillWritesRefused(t *testing.T) {
 	d := runbooks.Await(t, m.Command, condition.WritesRefused)
 	contains(t, d.Run("redoubt status"), "clients are paused")
 	d.Do("CLIENT UNPAUSE", func() { must(t, c.ClientUnpause(t.Context()).Err()) })
+	d.Finish()
+	app.write(m)
+	m.awaitHealthy()
+}
+
+// The control plane replaces such a certificate in etcd at once, so the test changes the node's files.
+func TestDrillCertificateWithoutTheName(t *testing.T) {
+	testenv.Exhaustive(t)
+	t.Parallel()
+	m := newMachine(t, "a", testenv.Redoubt(t))
+	m.Start(m.InitArgs(stores.StartVersityGW(t))...).AwaitReady()
+	app := m.createShop("--num-replicas-per-shard", "0")
+	app.write(m)
+	etcd, err := member.Dial(m.Dir, m.State().Self.ClientURL())
+	must(t, err)
+	defer etcd.Close()
+	keys, err := keywrap.Open([]string{"file:" + m.Dir.Path(home.MasterKey)})
+	must(t, err)
+	issuer := certs.Issuer{Etcd: etcd, Keys: keys, Now: time.Now}
+	wrong, err := issuer.IssueFor(t.Context(), "shop", "shop-0001-001", []string{"other.invalid"})
+	must(t, err)
+	for name, text := range map[string]string{"key.pem": wrong.Key, "cert.pem": wrong.Certificate} {
+		must(t, os.WriteFile(m.Dir.Path(home.Agent+"/nodes/shop-0001-001/tls/"+name), []byte(text), 0o600))
+	}
+	d := runbooks.Await(t, m.Command, condition.CertificateInvalid)
+	contains(t, d.Run("redoubt status"), "x509", "127.0.0.1")
+	d.Run("redoubt cluster restart")
 	d.Finish()
 	app.write(m)
 	m.awaitHealthy()
