@@ -226,6 +226,8 @@ func (d *decider) assign(host string, a fleet.Assignment, issue bool, why string
 	issueEtcd := false
 	switch {
 	case a.Goal == fleet.Stop:
+	case Assign{Why: why}.renews(): // adding or dropping the etcd user would restart the node
+		issueEtcd = d.staleEtcd(a, d.in.host(host))
 	case d.ownUser(a, host):
 		issueEtcd = a.Etcd == nil || d.staleEtcd(a, d.in.host(host))
 	default:

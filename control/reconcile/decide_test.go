@@ -311,7 +311,7 @@ func TestDecide(t *testing.T) {
 		{"a certificate that is not valid yet", scene(1, secure, certificate(91*24*time.Hour)), nil, "-"},
 		{"the same during a change", scene(1, secure, certificate(91*24*time.Hour), func(in *Input) { in.Cluster.Version++ }), []string{"renew node shop-0001-001"}, "-"},
 		{"a certificate that expires, the primary's too, without a hand-over", scene(1, secure, certificate(time.Hour)), []string{"renew node shop-0001-001"}, "-"},
-		{"one at a time", scene(1, secure, certificate(time.Hour), node(1, restarting)), nil, "-"},
+		{"one at a time", scene(1, secure, certificate(29*24*time.Hour), node(1, restarting)), nil, "-"},
 		{"not yet", scene(1, secure, certificate(80*24*time.Hour)), nil, "-"},
 		{"TLS", scene(0, ask(func(c *spec.Cluster) { c.TLSEnabled = true })), []string{"assign node shop-0001-002"}, "-"},
 	} {

@@ -47,6 +47,7 @@ func (s *shardDecider) decide() {
 	if !s.awaitRepair() {
 		victims = s.remove()
 		s.update(victims)
+		s.renewOverdue()
 	}
 	s.count(victims)
 	s.awaitAgents()

@@ -104,17 +104,6 @@ func (in *Input) host(id string) Host {
 	return Host{}
 }
 
-// renew gives a member new certificates. Nodes take them without a restart, so the primary keeps the
-// shard; still one at a time, when all are ready, so that what may be wrong with them meets one node
-// first.
-func (s *shardDecider) renew() {
-	for _, m := range s.run {
-		if m.alive() && s.othersReady(nil, nil) && s.reissue(m) {
-			return
-		}
-	}
-}
-
 // mend is renew for a member that cannot become ready with what it has: its host lacks the key to
 // unwrap it or has another address, or etcd may be refusing it.
 func (s *shardDecider) mend() bool {
