@@ -21,7 +21,7 @@
 // A member that does not lead passes a write on to the one that does, and hears of its commit after that
 // one: a round trip more. So appends ([Hurry]) go to the member that has answered them soonest, unless
 // it is left out. Now and then one tries another member, which finds a new leader without asking who it is.
-// These trials become rarer while they lose, until etcd has an election.
+// These trials become rarer while they lose, until etcd has an election. If the favourite is slow then, they follow at once.
 //
 // # Hedged requests
 //

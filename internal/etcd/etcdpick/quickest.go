@@ -14,6 +14,10 @@ const (
 	trialDoublings = 6
 	// winsNeeded is how many trials in a row a member must win to become the favourite.
 	winsNeeded = 4
+	// After an election, up to earlyTrials are made at once while the favourite is slow. It may have given up the
+	// leadership because of its disk, and the usual intervals would then add up to half a minute.
+	earlyTrials = 3 * winsNeeded
+	slowAnswer  = 100 * time.Millisecond
 )
 
 type hurryKey struct{}
@@ -37,6 +41,7 @@ type quickest struct {
 	requests  int            // since the last trial
 	trials    int            // counts the members that were tried
 	losses    int            // trials lost in a row, up to trialDoublings
+	early     int            // what is left of earlyTrials
 	wins      map[string]int // of the others
 }
 
@@ -46,10 +51,14 @@ func (q *quickest) first(ctx context.Context, addrs []string) (at int, trial boo
 	defer q.mu.Unlock()
 	at = max(0, slices.Index(addrs, q.favourite))
 	if raftTerm, _ := ctx.Value(hurryKey{}).(uint64); raftTerm != q.raftTerm {
-		q.raftTerm, q.losses = raftTerm, 0
+		q.raftTerm, q.losses, q.early = raftTerm, 0, earlyTrials
 	}
-	if q.requests++; q.requests < trialEvery<<q.losses || len(addrs) == 1 {
+	early := q.early > 0 && q.took >= slowAnswer
+	if q.requests++; !early && q.requests < trialEvery<<q.losses || len(addrs) == 1 {
 		return at, false
+	}
+	if q.early--; !early {
+		q.early = 0 // a slow answer long after the election is just a slow fsync
 	}
 	if q.requests = 0; len(q.wins) == 0 { // a member that has won is tried again
 		q.trials++

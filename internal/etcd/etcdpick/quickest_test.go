@@ -65,3 +65,24 @@ func TestHurriedRequestsGoToTheQuickest(t *testing.T) {
 		t.Errorf("other requests go in turn, not %v", got)
 	}
 }
+
+// A leader with a slow disk has handed over, and still answers within the timeout.
+func TestSlowFavouriteIsLeftSoonAfterAnElection(t *testing.T) {
+	const slow = 400 * time.Millisecond
+	var q quickest
+	addrs := []string{"a", "b", "c"}
+	send := func(raftTerm uint64, takes ...time.Duration) (got [3]int) {
+		for range 500 {
+			at, trial := q.first(Hurry(t.Context(), raftTerm), addrs)
+			q.answered(addrs[at], trial, takes[at])
+			got[at]++
+		}
+		return got
+	}
+	if got := send(1, slow, 2*slow, 2*slow); got[0] < 480 {
+		t.Errorf("while all are slow, trials should be rare: the members got %v", got)
+	}
+	if got := send(2, slow, time.Millisecond, 2*time.Millisecond); got[0] > trialDoublings || got[1] < 300 { // only ordinary trials
+		t.Errorf("after the election, the members got %v", got)
+	}
+}
