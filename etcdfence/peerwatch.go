@@ -29,7 +29,7 @@ func (f folders) peersOf(shard int) string { return fmt.Sprintf("%s%04d/", f.pee
 // withProgressOf replaces the fields that change often, and on which no node of another shard acts.
 func (n NodeInfo) withProgressOf(o NodeInfo) NodeInfo {
 	n.Applied, n.Memory, n.Placement, n.Updated = o.Applied, o.Memory, o.Placement, o.Updated
-	n.Snapshotting, n.SlowReplayFrom = o.Snapshotting, o.SlowReplayFrom
+	n.Snapshotting, n.SlowReplayFrom, n.Clock = o.Snapshotting, o.SlowReplayFrom, o.Clock
 	return n
 }
 

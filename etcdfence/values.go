@@ -121,6 +121,7 @@ type NodeInfo struct {
 	WriteStop   NodeWriteStop  `json:"write_stop,omitzero"`
 	Memory      NodeMemory     `json:"memory,omitzero"`
 	Dialect     NodeDialect    `json:"dialect,omitzero"`
+	Clock       NodeClock      `json:"clock,omitzero"`
 	// LogRetention and LogRetentionSize are its settings of those names; "": of a version without them.
 	LogRetention     string `json:"log_retention,omitempty"`
 	LogRetentionSize int64  `json:"log_retention_size,omitempty"`

@@ -70,6 +70,8 @@ type Config struct {
 	Network Network
 	// ForceDefrag makes defragmentation move every record ten times a second, for tests.
 	ForceDefrag bool
+	// ClockShift simulates a wall clock that is ahead by its result, for tests. It does not affect the lease. Nil: none.
+	ClockShift func() time.Duration
 
 	Etcd  *clientv3.Client
 	Store *s3segments.Store

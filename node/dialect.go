@@ -20,6 +20,6 @@ func setDialect(e *engine.Engine, _ *settings, v config.Value) error {
 	return nil
 }
 
-func describeDialect(d *engine.Dialect) etcdfence.NodeDialect {
-	return etcdfence.NodeDialect{Valkey: d.Valkey.Load(), Mismatch: d.Mismatch(time.Now())}
+func describeDialect(d *engine.Dialect, now time.Time) etcdfence.NodeDialect {
+	return etcdfence.NodeDialect{Valkey: d.Valkey.Load(), Mismatch: d.Mismatch(now)}
 }

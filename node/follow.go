@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -215,7 +216,7 @@ func (f *follower) Leader(l *etcdfence.Leader) {
 		f.n.placement.sawPrimary(l.NodeID)
 	}
 	if l != nil && l.NodeID != f.n.cfg.NodeID {
-		f.n.standBackUntil.Store(0) // somebody else has taken over
+		f.n.standBackUntil.Store(nil) // somebody else has taken over
 	}
 	f.told.Store(true)
 	f.reconsider()
@@ -240,7 +241,7 @@ func (f *follower) Handover(h etcdfence.Handover) {
 	switch {
 	case h.To == "" || h.Cause == etcdfence.CausePin:
 	case h.To == f.n.cfg.NodeID:
-		f.n.standBackUntil.Store(0) // it may replace a request that named another node
+		f.n.standBackUntil.Store(nil) // it may replace a request that named another node
 	default:
 		f.n.standBack()
 	}
@@ -285,10 +286,10 @@ func (f *follower) Sealed(s etcdfence.Sealed) {
 func (f *follower) stop() { f.again.Stop() }
 
 // standsBack is until when this node leaves the shard to others.
-func (n *Node) standsBack() time.Time { return time.Unix(0, n.standBackUntil.Load()) }
+func (n *Node) standsBack() time.Time { return *cmp.Or(n.standBackUntil.Load(), &time.Time{}) }
 
 // standBack leaves the shard to others for a while.
-func (n *Node) standBack() { n.standBackUntil.Store(time.Now().Add(standBackFor).UnixNano()) }
+func (n *Node) standBack() { n.standBackUntil.Store(new(time.Now().Add(standBackFor))) }
 
 // mayCampaign: a node campaigns when it has caught up, nobody leads, and it is
 // not standing back for others.

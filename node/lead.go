@@ -113,7 +113,7 @@ func (n *Node) openEpoch(ctx context.Context, term *etcdfence.Term) error {
 	if broken.Is(broken.UnreadTail) {
 		n.engine.Skip(term.Tail())
 	}
-	e := n.engine.Position().Next(wal.KindEpochOpened, term.Epoch(), time.Now().UnixMilli(), []byte(n.cfg.NodeID))
+	e := n.engine.Position().Next(wal.KindEpochOpened, term.Epoch(), n.clock.Now().UnixMilli(), []byte(n.cfg.NodeID))
 	if err := term.Append(ctx, e); err != nil {
 		return fmt.Errorf("open epoch %d: %w", term.Epoch(), err)
 	}
@@ -129,7 +129,7 @@ func (n *Node) promote(term *etcdfence.Term, end context.CancelCauseFunc, first 
 	n.chooseKey(p)
 	p.appender = wal.NewAppender(reservedWriter{term}, term.Epoch(), at, wal.AppenderConfig{
 		MaxBatch: n.cfg.MaxBatch, MaxQueue: p.queueLimit(), Stored: etcdfence.StoredBytes, Level: e.Level, Encrypter: p.encrypter.Load,
-		InFlight: n.cfg.AppendsInFlight,
+		InFlight: n.cfg.AppendsInFlight, Now: n.clock.Now,
 		Committed: func(at wal.Position) {
 			e.Commits.Commit(at.Seq)
 			p.headAtMost.Store(term.HeadBytes())

@@ -77,7 +77,7 @@ func adoptLevel(e *engine.Engine, at int) error {
 // the newest or the term ends.
 func (n *Node) raiseLevel(ctx context.Context, p *leadership) {
 	for n.engine.Level() < level.Newest && ctx.Err() == nil {
-		n.upgrade.advance(ctx, time.Now().UTC())
+		n.upgrade.advance(ctx)
 		if !n.tryLevel(ctx, p.term, p.first || n.awaitsSlotsLevel()) && pause(ctx, levelLookEvery) != nil {
 			return
 		}

@@ -26,6 +26,7 @@ import (
 	"github.com/redoubtdb/redoubt/node/internal/ops/metrics"
 	"github.com/redoubtdb/redoubt/node/internal/ops/repair"
 	"github.com/redoubtdb/redoubt/node/internal/ops/snapshotter"
+	"github.com/redoubtdb/redoubt/node/internal/ops/timekeeper"
 	"github.com/redoubtdb/redoubt/node/internal/ops/verifier"
 	"github.com/redoubtdb/redoubt/node/internal/server"
 	"github.com/redoubtdb/redoubt/node/internal/server/sentinel"
@@ -46,6 +47,8 @@ type Node struct {
 	store       *s3segments.Store
 	segments    *s3segments.Shard
 	engine      *engine.Engine
+	clock       *timekeeper.Clock
+	timekeeper  *timekeeper.Keeper
 	settings    *settings
 	encryption  *encryption
 	server      *server.Server
@@ -97,7 +100,7 @@ type Node struct {
 	logged         atomic.Uint64                         // payload bytes appended or applied
 	activity       activity
 	leaderless     atomic.Int64                    // since when no primary is known, Unix seconds; 0: there is one, or never was
-	standBackUntil atomic.Int64                    // Unix ns
+	standBackUntil atomic.Pointer[time.Time]       // with its monotonic reading; nil: it does not stand back
 	request        atomic.Pointer[handoverRequest] // the last one heard of
 	changed        chan struct{}                   // the role changed: register anew
 	dropped        atomic.Pointer[wal.Position]    // committed, of data that was dropped; nil: none was
@@ -125,8 +128,9 @@ func New(cfg Config) (*Node, error) {
 		cfg: cfg, store: cfg.Store, segments: s3segments.NewShard(cfg.Store, cfg.Shard),
 		log:       cfg.Logger.With("node", cfg.NodeID, "shard", cfg.Shard),
 		listening: ln, announce: cfg.announced(ln.Addr(), ln.TLSAddr()), changed: make(chan struct{}, 1), disowned: make(chan error, 1),
-		readers: newReaders(time.Now()), encryption: encryption,
+		readers: newReaders(time.Now()), encryption: encryption, clock: timekeeper.NewClock(cfg.ClockShift),
 	}
+	n.timekeeper = newTimekeeper(n)
 	var view cluster.Source
 	if cfg.clusterMode() {
 		view = &n.directory
@@ -137,7 +141,7 @@ func New(cfg Config) (*Node, error) {
 			HashSeed: keyspace.RandomHashSeed(), // until it loads; nodes in one process must not agree by accident
 
 			InlineCollections: true,
-		}), Logger: n.log, Audit: cfg.Audit, Host: host{n}, Zone: cfg.AZ, Cluster: view, Shard: cfg.Shard,
+		}), Logger: n.log, Audit: cfg.Audit, Host: host{n}, Zone: cfg.AZ, Cluster: view, Shard: cfg.Shard, Clock: n.clock.At,
 		Clients: func(yield func(*engine.Session) bool) { n.server.Sessions(yield) },
 	})
 	n.startMesh()
@@ -155,7 +159,7 @@ func New(cfg Config) (*Node, error) {
 		HeadLimit: cfg.HeadLimit, LeaseTTL: cfg.LeaseTTL, Spill: n.segments, Logger: n.log, Metrics: n.metrics, Witness: rescueWitness(&cfg, tail),
 	})
 	n.region.regionEnv = newRegionEnv(n)
-	n.upgrade = upgrade{cfg: &n.cfg, cluster: n.shard.Cluster, log: n.log}
+	n.upgrade = upgrade{cfg: &n.cfg, cluster: n.shard.Cluster, log: n.log, now: n.clock.Now, clockBelieved: n.timekeeper.Believed}
 	n.member = n.newMember()
 	n.joinTerms = joinTerms{cfg: &n.cfg, engine: n.engine, settings: n.settings}
 	n.insights = n.newInsights()
@@ -278,6 +282,8 @@ func (n *Node) runDuties(ctx context.Context) error {
 // runRoles is the node's life: load, follow, lead, and again.
 func (n *Node) runRoles(ctx context.Context) error {
 	err := n.trackingLeader(ctx, n.loadData)
+	stop := n.timekeeper.Start(ctx) // after the load, which has waited for the bucket
+	defer stop()
 	for {
 		switch {
 		case err == nil:
@@ -374,7 +380,7 @@ func (n *Node) lag() (entries uint64, ms int64) {
 		entries = tail - applied
 	}
 	if since := n.behindSince.Load(); since > 0 && entries > 0 {
-		ms = max(0, time.Now().UnixMilli()-since)
+		ms = max(0, n.clock.Now().UnixMilli()-since)
 	}
 	return entries, ms
 }

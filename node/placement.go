@@ -118,7 +118,7 @@ func (n *Node) describePlacement() etcdfence.NodePlacement {
 // localityOf translates a registration.
 func localityOf(i etcdfence.NodeInfo) locality.Node {
 	return locality.Node{
-		ID: i.ID, AZ: i.AZ, Version: fmt.Sprint(i.Version, "/", i.Reads), Started: i.Started, Replica: i.Role == RoleReplica.String() && !i.Indexing && i.Repair.Recurrences == 0,
+		ID: i.ID, AZ: i.AZ, Version: fmt.Sprint(i.Version, "/", i.Reads), Started: i.Started, Replica: i.Role == RoleReplica.String() && !i.Indexing && i.Unreliability() == 0,
 		Applied: i.Applied, Distance: locality.Distance{Leader: i.Placement.EtcdLeader, RTT: i.Placement.RTT},
 	}
 }
@@ -134,7 +134,7 @@ func (n *Node) localityOfPeers() (peers []locality.Node) {
 // headStartLeft is how much longer a replica that could campaign leaves the shard to one that is nearer to etcd's
 // leader, or more reliable. It does so once after each term.
 func (n *Node) headStartLeft(lastEpoch int64) time.Duration {
-	lastChoice := n.repair.Yield(lastEpoch)
+	lastChoice := n.repair.Yield(lastEpoch, n.timekeeper.Describe())
 	p := &n.placement
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -201,7 +201,7 @@ func (n *Node) awaitRunningScript() {
 func (n *Node) placementFacts(epoch, previousEpoch int64) locality.Facts {
 	_, outage := n.store.Outage()
 	f := locality.Facts{
-		Enabled: n.settings.followEtcdLeader.Load() && !n.repair.Irreplaceable(), Sharded: n.placement.sharded.Load(),
+		Enabled: n.settings.followEtcdLeader.Load() && !n.repair.Irreplaceable() && !n.timekeeper.Describe().Outvoted(), Sharded: n.placement.sharded.Load(),
 		Self: localityOf(n.describe()), Peers: n.localityOfPeers(), StoreHealthy: !outage,
 	}
 	p := &n.placement

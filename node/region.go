@@ -40,10 +40,13 @@ type regionEnv struct {
 	terms    termRunner
 	lookout  *standby.Lookout
 
+	now     func() time.Time
 	applied func() wal.Position
 	leader  func() *etcdfence.Leader // nil: none is known
 
-	opened, standBackUntil *atomic.Int64 // see Node
+	// See Node for these.
+	opened         *atomic.Int64
+	standBackUntil *atomic.Pointer[time.Time]
 }
 
 func newRegionEnv(n *Node) regionEnv {
@@ -53,7 +56,7 @@ func newRegionEnv(n *Node) regionEnv {
 	}
 	return regionEnv{
 		cfg: &n.cfg, log: n.log, shard: n.shard, store: n.store, segments: n.segments, terms: n, lookout: lookout,
-		applied: n.engine.Position, leader: n.leader.Leader, opened: &n.opened, standBackUntil: &n.standBackUntil,
+		now: n.clock.Now, applied: n.engine.Position, leader: n.leader.Leader, opened: &n.opened, standBackUntil: &n.standBackUntil,
 	}
 }
 
@@ -125,7 +128,7 @@ func (r *region) leaderChanged(l *etcdfence.Leader) {
 	case l != nil && l.Standby:
 		r.opened.Store(l.Epoch) // no entry announces its term
 	case l == nil && was != nil && was.NodeID != r.cfg.NodeID && was.Standby != r.Mode().Standby():
-		r.standBackUntil.Store(time.Now().Add(keepLeaderFor).UnixNano())
+		r.standBackUntil.Store(new(time.Now().Add(keepLeaderFor)))
 	}
 }
 

@@ -65,7 +65,7 @@ func (r *region) awaitEnd(ctx context.Context, p *leadership, ending chan<- stru
 // endLog ends the log of a term that serves no clients. After a failure, the next term continues.
 func (r *region) endLog(ctx context.Context, p *leadership, mode etcdfence.Mode) {
 	err := whileLeading(ctx, p.term, func(ctx context.Context) error {
-		return standby.EndLog{Modes: r.modes(), Term: p.term, Sealer: p.sealer, Tracker: &r.Tracker, Apply: r.terms.apply}.Run(ctx, mode)
+		return standby.EndLog{Modes: r.modes(), Term: p.term, Sealer: p.sealer, Tracker: &r.Tracker, Now: r.now, Apply: r.terms.apply}.Run(ctx, mode)
 	})
 	if err != nil {
 		r.log.Warn("the log was not ended for the switchover", "err", err)

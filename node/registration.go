@@ -27,6 +27,7 @@ func (n *Node) watchPeers(ctx context.Context) error {
 		n.peers.Store(&peers)
 		n.placement.sharded.Store(slices.ContainsFunc(all, func(i etcdfence.NodeInfo) bool { return i.Shard != n.cfg.Shard }))
 		n.rollCall.saw(peers) // after that: outrun goes by peers
+		n.timekeeper.Saw(peers)
 		n.sentinel.Changed()
 		n.readers.saw(time.Now(), peers)
 		n.upgrade.saw(all)
@@ -86,7 +87,7 @@ func (n *Node) register(ctx context.Context) error {
 			n.letClientsGo() // other nodes take them from one that is registered
 			return ctx.Err()
 		}
-		if now := n.registration(); n.offLog.Load() || now.Dropped != said.Dropped || now.ObjectStorage != said.ObjectStorage || now.Role != said.Role || now.Repair != said.Repair || now.Upgrade != said.Upgrade || now.Indexing != said.Indexing || now.Applied != said.Applied || now.Snapshotting != said.Snapshotting || now.SnapshotError != said.SnapshotError || now.SlowReplayFrom != said.SlowReplayFrom || now.UnreadUsers != said.UnreadUsers || now.Encryption != said.Encryption || now.LogRetention != said.LogRetention || n.placementChanged(said.Placement, now.Placement) || now.Cluster != said.Cluster || now.SlowScript != said.SlowScript || now.Memory != said.Memory || now.Dialect != said.Dialect || now.WriteStop != said.WriteStop {
+		if now := n.registration(); n.offLog.Load() || now.Dropped != said.Dropped || now.ObjectStorage != said.ObjectStorage || now.Role != said.Role || now.Repair != said.Repair || now.Upgrade != said.Upgrade || now.Indexing != said.Indexing || now.Applied != said.Applied || now.Snapshotting != said.Snapshotting || now.SnapshotError != said.SnapshotError || now.SlowReplayFrom != said.SlowReplayFrom || now.UnreadUsers != said.UnreadUsers || now.Encryption != said.Encryption || now.LogRetention != said.LogRetention || n.placementChanged(said.Placement, now.Placement) || now.Cluster != said.Cluster || now.SlowScript != said.SlowScript || now.Memory != said.Memory || now.Dialect != said.Dialect || now.WriteStop != said.WriteStop || now.Clock != said.Clock {
 			reg.Update(now)
 			said = now
 		}
@@ -147,13 +148,14 @@ func (n *Node) describe() etcdfence.NodeInfo {
 	role := n.Role()
 	return etcdfence.NodeInfo{
 		Indexing:     n.firstBuild.pending(role, n.engine.Search.Building()),
-		Dialect:      describeDialect(&n.engine.Dialect),
+		Dialect:      describeDialect(&n.engine.Dialect, n.clock.Now()),
+		Clock:        n.timekeeper.Describe(),
 		Checksum:     keyspace.TallyVersion,
 		Snapshotting: n.snapshotter.RunningSince(), SnapshotError: n.snapshotter.LastError(), SlowReplayFrom: n.snapshotter.SlowReplayFrom(),
 		UnreadUsers: n.unreadUsers.Load(), Encryption: n.describeEncryption(), Placement: n.describePlacement(),
 		LogRetention: n.settings.retention(), LogRetentionSize: n.cfg.Snapshots.Retention.MaxBytes, ObjectStorage: n.objectStorageState(), Cluster: n.describeCluster(),
 		ID: n.cfg.NodeID, Address: n.announce.any, TLSAddress: n.announce.tls, Sentinel: n.sentinelAt, AZ: n.cfg.AZ, Shard: n.cfg.Shard,
-		Role: role.String(), Applied: n.committedSeq(), Dropped: dropped, Version: Version(), Reads: level.Newest, Key: n.identity.Key(), Relayed: true, Observed: true, Started: n.engine.Started(), Updated: time.Now().UTC(),
+		Role: role.String(), Applied: n.committedSeq(), Dropped: dropped, Version: Version(), Reads: level.Newest, Key: n.identity.Key(), Relayed: true, Observed: true, Started: n.engine.Started(), Updated: n.clock.Wall(time.Now()).UTC(),
 	}
 }
 

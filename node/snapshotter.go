@@ -93,6 +93,7 @@ func (n *Node) newSnapshotter() *snapshotter.Snapshotter {
 			return n.shard.BecomeSnapshotter(ctx, n.cfg.NodeID)
 		},
 		Serving:     func() bool { return n.Role() != RoleLoading && n.ready.Load() && n.region.Mode().Writes() },
+		WrongClock:  func() bool { return !n.timekeeper.Believed() },
 		IsReplica:   func() bool { return n.Role() == RoleReplica && !n.repair.Describe().Disputed },
 		HasReplica:  func() bool { return n.leading.Load() != nil && n.readyReplica() != nil },
 		Logged:      n.logged.Load,

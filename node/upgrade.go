@@ -27,6 +27,9 @@ type upgrade struct {
 	cluster *etcdfence.Cluster
 	log     *slog.Logger
 
+	now           func() time.Time
+	clockBelieved func() bool
+
 	// These belong to the node's current term.
 	beginning bool      // the shard is new, and the cluster may be
 	updated   time.Time // when advance last asked etcd
@@ -81,7 +84,7 @@ func hasHistory(epoch int64, sealed etcdfence.Sealed) bool {
 func (u *upgrade) beginTerm(ctx context.Context, term *etcdfence.Term) {
 	if !hasHistory(term.Tail().Epoch, term.Sealed()) && u.hold().Ceiling() < level.Newest {
 		u.beginning = true
-		u.advance(ctx, time.Now().UTC())
+		u.advance(ctx)
 	}
 }
 
@@ -109,12 +112,16 @@ func (u *upgrade) othersAreNew(ctx context.Context) (_ bool, err error) {
 // advanceInStandby is a duty of a standby's leader, which raises no level itself.
 func (u *upgrade) advanceInStandby(ctx context.Context) {
 	for pause(ctx, levelLookEvery) == nil && u.hold().Ceiling() < level.Newest {
-		u.advance(ctx, time.Now().UTC())
+		u.advance(ctx)
 	}
 }
 
 // advance starts, confirms or ends the wait for finalization. Every leader below the newest level calls it regularly.
-func (u *upgrade) advance(ctx context.Context, now time.Time) {
+func (u *upgrade) advance(ctx context.Context) {
+	if !u.beginning && !u.clockBelieved() { // finalization cannot be undone
+		return
+	}
+	now := u.now().UTC()
 	u.mu.Lock()
 	was, reads := u.stored, u.reads
 	u.mu.Unlock()

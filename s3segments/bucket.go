@@ -21,17 +21,27 @@ import (
 // Clock lists one object and returns the service's time, cut to the second; zero if it does not
 // tell. The time comes with a refusal too, whose cause it may be.
 func (s *Store) Clock(ctx context.Context) (now time.Time, err error) {
-	err = s.do(ctx, "ListObjectsV2", s.URL(""), 0, func(ctx context.Context, _ *attempt) error {
+	err = s.do(ctx, "ListObjectsV2", s.URL(""), 0, s.readClock(&now))
+	return now, err
+}
+
+// ProbeClock is Clock with a single attempt, which neither begins nor ends an Outage.
+func (s *Store) ProbeClock(ctx context.Context) (now time.Time) {
+	_, _ = s.retry(ctx, request{op: "ListObjectsV2", what: s.URL(""), attempts: 1, probe: true, try: s.readClock(&now)})
+	return now
+}
+
+func (s *Store) readClock(now *time.Time) attemptFunc {
+	return func(ctx context.Context, _ *attempt) error {
 		out, err := s.cli.ListObjectsV2(ctx, &s3.ListObjectsV2Input{Bucket: &s.bucket, Prefix: &s.prefix, MaxKeys: aws.Int32(1)})
 		var refused *smithyhttp.ResponseError
 		if err == nil {
-			now, _ = awsmiddleware.GetServerTime(out.ResultMetadata)
+			*now, _ = awsmiddleware.GetServerTime(out.ResultMetadata)
 		} else if errors.As(err, &refused) && refused.Response != nil {
-			now, _ = http.ParseTime(refused.Response.Header.Get("Date"))
+			*now, _ = http.ParseTime(refused.Response.Header.Get("Date"))
 		}
 		return err
-	})
-	return now, err
+	}
 }
 
 // Server lists one object and returns the Server header of the response, such as "AmazonS3".

@@ -54,7 +54,7 @@
 //   - etcd's members, gRPC, the choice of a member and hedged renewals; etcd's quota
 //   - event loops, TLS for clients, and the child process that makes automatic snapshots
 //   - pauses between two instructions, and clock drift: a paused node's timers still fire, and all
-//     hosts share one clock
+//     leases share one clock, which Node.ShiftClock does not affect
 //   - anything that depends on how long a computation takes, such as slow scripts
 //   - `redoubt recover` under load: after a restore, the newest state of etcd always comes back
 //

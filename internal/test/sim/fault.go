@@ -21,6 +21,7 @@ var faults = map[string]struct {
 }{
 	"crash-primary":     {6, crashPrimary},
 	"lost-replies":      {0, lostReplies}, // see newPlan
+	"step-clock":        {0, stepClock},   // see newPlan
 	"stop-primary":      {2, stopPrimary},
 	"pause-primary":     {5, pausePrimary},
 	"planned-failover":  {6, plannedFailover},

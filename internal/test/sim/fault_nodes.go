@@ -89,6 +89,19 @@ func plannedFailover(ctx context.Context, f *fault) error {
 	return f.takeover(ctx)
 }
 
+// stepClock sets the primary's clock ahead or back by up to a year. The workloads keep the true time.
+func stepClock(ctx context.Context, f *fault) error {
+	by := f.between(time.Minute, 365*24*time.Hour)
+	f.undo(func() { f.primary.ShiftClock(0) })
+	if f.coin() {
+		f.primary.ShiftClock(by)
+		return f.takeover(ctx)
+	}
+	f.primary.ShiftClock(-by)
+	f.wait(lease/2, lease)
+	return nil
+}
+
 // crashAll leaves nothing in memory.
 func crashAll(ctx context.Context, f *fault) error {
 	for _, n := range f.Nodes {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"sync/atomic"
 	"time"
 
 	"github.com/redis/go-redis/v9"
@@ -20,7 +21,8 @@ type Node struct {
 	PrimaryAddr string // its primary port
 
 	shard *Shard
-	last  *process // nil: it was never started
+	last  *process     // nil: it was never started
+	shift atomic.Int64 // of its host's wall clock
 }
 
 // process is one run of a node.
@@ -42,6 +44,7 @@ func (n *Node) Start() {
 	cfg := node.Config{
 		Cluster: Cluster, NodeID: n.ID, Listen: n.Addr, PrimaryListen: n.PrimaryAddr, EnableDebugCommand: "yes", ManagedUsers: s.login.User != "",
 		Network: p.Network, Etcd: p.Etcd, Store: p.Store, Logger: slog.New(whileAlive{s.log.Handler(), p.Context()}),
+		ClockShift: func() time.Duration { return time.Duration(n.shift.Load()) },
 	}
 	if s.configure != nil {
 		s.configure(&cfg)
@@ -75,6 +78,10 @@ func (n *Node) Stop() {
 
 // Pause is SIGSTOP, as far as fabric.Host.Pause can model it, until resume is called.
 func (n *Node) Pause() (resume func()) { return n.last.Pause() }
+
+// ShiftClock steps the wall clock to the true time plus a duration, as far as node.Config.ClockShift models that.
+// The shift outlasts a restart.
+func (n *Node) ShiftClock(by time.Duration) { n.shift.Store(int64(by)) }
 
 // Running reports whether the node has a process, even a paused one.
 func (n *Node) Running() bool { return n.last != nil && n.last.Context().Err() == nil }

@@ -61,10 +61,12 @@ const (
 )
 
 // newPlan is for a standalone shard. Only that forwards clients, and each round checks their resumption.
+// Each round also ends with a wrong clock.
 func newPlan(seed uint64) plan {
 	p := drawPlan(seed)
 	p.workloads = append(p.workloads, "once")
 	p.steps = slices.Insert(p.steps, int(seed%stepsPerRound), step{fault: "lost-replies"})
+	p.steps = append(p.steps, step{fault: "step-clock"})
 	return p
 }
 

@@ -38,9 +38,9 @@ func (e *Engine) answering(now time.Time) Batch {
 // beginBatch prepares for units.
 func (e *Engine) beginBatch(now time.Time) {
 	e.ctx.KS = e.ks
-	e.ks.SetTime(now.UnixMilli())
 	e.ctx.Unit = &e.unit
-	e.ctx.Now = now.UnixMilli()
+	e.ctx.Now = e.Clock.At(now).UnixMilli()
+	e.ks.SetTime(e.ctx.Now)
 	e.ctx.Mode = e.mode()
 	e.ctx.Level = e.Level()
 	e.pause.changed = false

@@ -90,9 +90,9 @@ func (s *Session) Block(w command.Wait) {
 	e.retryAt(b, w.Retry)
 	s.blocked, s.waited = b, b
 	s.waitMemory.Store(memory)
-	until := time.Time{}
-	if at := time.UnixMilli(w.Until); w.Until > 0 && at.Before(time.Now().Add(farAway)) {
-		until, b.timed = at, true
+	until, now := time.Time{}, time.Now()
+	if left := time.UnixMilli(w.Until).Sub(e.Clock.At(now)); w.Until > 0 && left < farAway {
+		until, b.timed = now.Add(left), true
 	}
 	s.client.Sleep(until)
 }
@@ -129,7 +129,7 @@ func (e *Engine) serveBlocked() (served bool, err error) {
 		return served, nil
 	}
 	// What woke them may have taken its time, and the key may have expired meanwhile.
-	e.ctx.Now = max(e.ctx.Now, time.Now().UnixMilli())
+	e.ctx.Now = max(e.ctx.Now, e.Clock.Now().UnixMilli())
 	err = e.waits.serve(e.contentOf, func(w *waiter) error {
 		served = true
 		return e.runAgain(w.client)
@@ -222,7 +222,7 @@ func (e *Engine) moveWait(b *blockedClient) {
 func (e *Engine) retryWait(b *blockedClient) {
 	e.unblock(b)
 	b.over = true
-	b.answer = &Answer{Batch: e.answering(time.Time{}), Retry: b.wait.Remaining(time.Now().UnixMilli())}
+	b.answer = &Answer{Batch: e.answering(time.Time{}), Retry: b.wait.Remaining(e.Clock.Now().UnixMilli())}
 	b.s.client.Wake()
 }
 

@@ -23,7 +23,7 @@ func (e *Engine) retryAt(b *blockedClient, at int64) {
 	if at == 0 {
 		return
 	}
-	left := min(max(at-time.Now().UnixMilli(), 1), farAway.Milliseconds())
+	left := min(max(at-e.Clock.Now().UnixMilli(), 1), farAway.Milliseconds())
 	b.retry = time.AfterFunc(time.Duration(left)*time.Millisecond, func() {
 		e.Lock()
 		defer e.lock.Unlock()

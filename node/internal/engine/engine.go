@@ -40,6 +40,7 @@ type Config struct {
 	Logger   *slog.Logger       // default: nothing is logged
 	Audit    *audit.Log         // default: nothing is recorded
 	Zone     string             // the availability zone that HELLO reports; default: none
+	Clock    Clock              // default: the wall clock
 	// Cluster is the source of the view in cluster mode, see Router.ViewChanged; nil: the node is standalone.
 	Cluster cluster.Source
 	Shard   int // the number of the node's shard
@@ -50,6 +51,7 @@ type Config struct {
 // Engine runs commands one at a time: one lock, one serial history. It turns writes into
 // units of the log and says which entry each reply has to wait for.
 type Engine struct {
+	Clock   Clock
 	Limits  Limits
 	Health  Health
 	Commits Commits
@@ -174,7 +176,7 @@ func New(cfg Config) *Engine {
 		cfg.Logger = slog.New(slog.DiscardHandler)
 	}
 	e := &Engine{
-		LoginKey: newLoginKey(),
+		LoginKey: newLoginKey(), Clock: cfg.Clock,
 
 		table: cfg.Table, ks: cfg.Keyspace, clients: cfg.Clients, log: cfg.Logger, host: cfg.Host, zone: cfg.Zone,
 		last: newLastWrite(), watched: watchTable{}, waits: newWaitTable(),

@@ -2,7 +2,6 @@ package engine
 
 import (
 	"slices"
-	"time"
 
 	"github.com/redoubtdb/redoubt/node/command"
 )
@@ -18,7 +17,7 @@ func (s *Session) SearchDone() <-chan struct{} { return s.waited.searched }
 func (s *Session) Delayed() bool {
 	s.e.lock.Lock()
 	defer s.e.lock.Unlock()
-	return s.postponed && (s.heldUntil != 0 || s.e.pause.asked(time.Now().UnixMilli()) == pauseNothing)
+	return s.postponed && (s.heldUntil != 0 || s.e.pause.asked(s.e.Clock.Now().UnixMilli()) == pauseNothing)
 }
 
 // IsBlockingPop reports whether the client's next request may block, and consumes what it returns.

@@ -115,10 +115,7 @@ func (e *Engine) schedulePauseEnd(now time.Time) {
 	if e.pause.timer != nil {
 		e.pause.timer.Stop()
 	}
-	left := farAway
-	if at := time.UnixMilli(e.pause.until); at.Before(now.Add(farAway)) {
-		left = at.Sub(now)
-	}
+	left := min(time.UnixMilli(e.pause.until).Sub(e.Clock.At(now)), farAway)
 	e.pause.timer = time.AfterFunc(left, func() { e.pauseOver(time.Now()) })
 }
 
@@ -126,7 +123,7 @@ func (e *Engine) schedulePauseEnd(now time.Time) {
 func (e *Engine) pauseOver(now time.Time) {
 	e.Lock()
 	defer e.lock.Unlock()
-	if e.pause.asked(now.UnixMilli()) != pauseNothing { // longer meanwhile, or the clock was set back
+	if e.pause.asked(e.Clock.At(now).UnixMilli()) != pauseNothing { // longer meanwhile, or the clock was set back
 		e.schedulePauseEnd(now)
 		return
 	}

@@ -176,7 +176,7 @@ func (r *Resumable) finish(out *resp.Writer, before int, logs bool) {
 			r.view = view
 			r.journal.SessionChanged()
 		}
-		if changed || r.stale(time.UnixMilli(s.e.ctx.Now)) {
+		if changed || r.stale(s.e.stats.Started.Add(s.e.stats.Clock())) {
 			q.confirmation = r.issue()
 		}
 		q.confirmation.In = q.end

@@ -158,7 +158,7 @@ func (r *Resumable) issue() Confirmation {
 		st.Progress.Watch = r.s.carriedWatch()
 	}
 	if r.view.user != nil {
-		e.LoginKey.attest(carriedLogin{state: &st, user: r.view.user, peer: r.s.peer, carrier: r.carrier}, e.Level(), r.issued)
+		e.LoginKey.attest(carriedLogin{state: &st, user: r.view.user, peer: r.s.peer, carrier: r.carrier}, e.Level(), e.Clock.At(r.issued))
 	}
 	session, _ := json.Marshal(st) // it consists of numbers and strings
 	r.journal.SetSession(session)

@@ -14,7 +14,7 @@ import (
 // The engine's side of package searchcmd.
 
 func (e *Engine) initSearch() {
-	data := searchcmd.Data{Lock: e, Keyspace: e.Keyspace, Indexes: &e.indexes, Served: e.Router.Served}
+	data := searchcmd.Data{Lock: e, Keyspace: e.Keyspace, Indexes: &e.indexes, Served: e.Router.Served, Now: e.Clock.Now}
 	e.builds = searchcmd.NewBuilds(searchcmd.BuildEnv{
 		Data: data, Logger: e.log, MaxMemory: &e.Limits.Memory, BaseMemory: withoutData, Level: e.Level,
 		Primary: func() bool { return e.term.logs() },
@@ -128,7 +128,7 @@ func (c searchClient) Suspend(x *command.Ctx, cancel func()) *searchcmd.Wait {
 		if b.over {
 			return
 		}
-		e.stats.Took(e.stats.Count(cmd, w.Out.B), cmd, w.Args, took, time.Now().UnixMilli(), s.peer.Addr, s.name)
+		e.stats.Took(e.stats.Count(cmd, w.Out.B), cmd, w.Args, took, e.Clock.Now().UnixMilli(), s.peer.Addr, s.name)
 		e.resolve(b, &Answer{out: w.Out, Seq: seq})
 	}
 	return w

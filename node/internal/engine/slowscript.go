@@ -102,7 +102,7 @@ func (e *Engine) runWhileBusy(s *Session, out *resp.Writer, args [][]byte) Ran {
 			out.SimpleString("QUEUED")
 			break
 		}
-		now := time.Now().UnixMilli()
+		now := e.Clock.Now().UnixMilli()
 		cmd.Handler(&command.Ctx{Args: args, Cmd: cmd, KS: e.ks, DB: s.db, Now: now, Mode: command.Replica, Session: s, Out: out})
 		if e.audit.runs[cmd.Number()] {
 			s.auditRun(cmd, args, out.B[before:])

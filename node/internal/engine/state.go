@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"reflect"
-	"time"
 
 	"github.com/redoubtdb/redoubt/internal/storage/level"
 	"github.com/redoubtdb/redoubt/node/internal/pubsub/broker"
@@ -104,7 +103,7 @@ func (s *Session) Leave(carrier string) (Departure, error) {
 		return d, errors.New("an older node would lose its transaction, scripts, messages or cursors")
 	}
 	if d.State.User != "" {
-		e.LoginKey.attest(carriedLogin{state: &d.State, user: s.account.User(), peer: s.peer, carrier: carrier}, e.Level(), time.Now())
+		e.LoginKey.attest(carriedLogin{state: &d.State, user: s.account.User(), peer: s.peer, carrier: carrier}, e.Level(), e.Clock.Now())
 	}
 	return d, nil
 }
@@ -171,7 +170,7 @@ func (s *Session) takeProgress(rest *state) (_ *Progress, commands [][][]byte) {
 		}
 	}
 	if b := s.interrupted; b != nil {
-		commands = append(commands, b.wait.Remaining(time.Now().UnixMilli()))
+		commands = append(commands, b.wait.Remaining(s.e.Clock.Now().UnixMilli()))
 	}
 	if p == (Progress{}) {
 		return nil, commands
@@ -264,7 +263,7 @@ func (s *Session) continueAs(st State, carrier string) error {
 		return nil
 	}
 	l := carriedLogin{state: &st, user: s.e.Users.Get(st.User), peer: s.peer, carrier: carrier}
-	if err := s.e.LoginKey.verify(l, s.e.Level(), time.Now()); err != nil {
+	if err := s.e.LoginKey.verify(l, s.e.Level(), s.e.Clock.Now()); err != nil {
 		return fmt.Errorf("%w: %w", ErrLoginRefused, err)
 	}
 	s.actAs(s.e.Users.Account(st.User))

@@ -19,7 +19,7 @@ func WriteVerdict(e *Engine, patience time.Duration) insight.Verdict {
 		return insight.Verdict{Outcome: insight.Busy, Detail: "a slow command keeps all clients waiting"}
 	}
 	defer e.lock.Unlock()
-	outcome, reply := dryRunWrite(e, time.Now().UnixMilli())
+	outcome, reply := dryRunWrite(e, e.Clock.Now().UnixMilli())
 	if reply == nil {
 		return insight.Verdict{Outcome: outcome}
 	}

@@ -1,8 +1,6 @@
 package engine
 
 import (
-	"time"
-
 	"github.com/redoubtdb/redoubt/internal/base/broken"
 )
 
@@ -62,7 +60,7 @@ func (s *Session) continueWatch(c *CarriedWatch) bool {
 		return false
 	}
 	var hashes []uint64
-	now := time.Now().UnixMilli()
+	now := s.e.Clock.Now().UnixMilli()
 	for _, k := range c.Keys {
 		if k.DB < 0 || k.DB >= e.ks.NumDBs() {
 			return false

@@ -102,7 +102,7 @@ func (c *conn) encodeState(st engine.State) (json.RawMessage, error) {
 	if err != nil || !c.fromSidecar() {
 		return state, err
 	}
-	if state, err = c.srv.engine.LoginKey.SealState(state, time.Now()); len(state) > channel.MaxSidecarState {
+	if state, err = c.srv.engine.LoginKey.SealState(state, c.srv.engine.Clock.Now()); len(state) > channel.MaxSidecarState {
 		return nil, engine.Refusal(resume.TooLarge)
 	}
 	return state, err
@@ -113,7 +113,7 @@ func (c *conn) carriedState(p channel.Passed) (json.RawMessage, error) {
 	if len(p.State) == 0 || !c.fromSidecar() {
 		return p.State, nil
 	}
-	state, err := c.srv.engine.LoginKey.UnsealState(p.State, time.Now())
+	state, err := c.srv.engine.LoginKey.UnsealState(p.State, c.srv.engine.Clock.Now())
 	if err != nil {
 		return nil, errors.Join(err, engine.Refusal(resume.Denied))
 	}

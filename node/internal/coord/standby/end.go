@@ -15,6 +15,7 @@ type EndLog struct {
 	Term    *etcdfence.Term
 	Sealer  *s3segments.Sealer // the term's, which is running
 	Tracker *Tracker
+	Now     func() time.Time
 	Apply   func(context.Context, *wal.Entry) error
 }
 
@@ -41,7 +42,7 @@ func (x EndLog) Run(ctx context.Context, m etcdfence.Mode) error {
 		return nil
 	}
 	if !logged {
-		e := x.Term.Tail().End(x.Term.Epoch(), time.Now().UnixMilli(), end)
+		e := x.Term.Tail().End(x.Term.Epoch(), x.Now().UnixMilli(), end)
 		if err := x.Term.Append(ctx, e); err != nil {
 			return err
 		}

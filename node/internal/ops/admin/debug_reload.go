@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"errors"
 	"io"
-	"time"
 
 	"github.com/redoubtdb/redoubt/node/command"
 	"github.com/redoubtdb/redoubt/node/keyspace"
@@ -28,7 +27,7 @@ func debugReload(x *command.Ctx) {
 			return
 		}
 	}
-	debugReplace(x, func() (*keyspace.Keyspace, error) { return throughRDB(x.KS) })
+	debugReplace(x, func() (*keyspace.Keyspace, error) { return throughRDB(x.KS, x.Now) })
 }
 
 // debugLoadAOF answers DEBUG LOADAOF: the shard's data is built anew from
@@ -59,13 +58,13 @@ func debugReplace(x *command.Ctx, read func() (*keyspace.Keyspace, error)) {
 }
 
 // throughRDB is what a reader of ks's RDB file gets to see.
-func throughRDB(ks *keyspace.Keyspace) (*keyspace.Keyspace, error) {
+func throughRDB(ks *keyspace.Keyspace, now int64) (*keyspace.Keyspace, error) {
 	var file bytes.Buffer
 	if _, err := rdb.Save(&file, ks, rdb.SaveOptions{Usage: true}); err != nil {
 		return nil, err
 	}
 	next := keyspace.New(*ks.Config())
-	next.SetTime(time.Now().UnixMilli())
+	next.SetTime(now)
 	_, err := rdb.Load(io.Reader(&file), next, rdb.LoadOptions{Size: int64(file.Len())})
 	return next, err
 }

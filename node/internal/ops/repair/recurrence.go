@@ -15,7 +15,7 @@ const (
 	longestDelay = 24 * time.Hour
 	// forgetAfter is the time without a difference after which the next one counts as the first. It spans several daily rounds.
 	forgetAfter = 7 * 24 * time.Hour
-	// lastChoiceFor is how long a node whose difference recurs leaves a vacant shard to the others. That outlasts the time
+	// lastChoiceFor is how long an unreliable node leaves a vacant shard to the others. That outlasts the time
 	// for which they stand back or give each other a head start.
 	lastChoiceFor = 3 * time.Second
 )
@@ -53,10 +53,10 @@ func (c *recurrence) note(now time.Time) time.Duration {
 
 // yield returns how much longer the node leaves the shard to others after an epoch. An unreliable primary is better than
 // none, so it waits only for a better replica, and only once.
-func (c *recurrence) yield(now time.Time, epoch int64, peers []etcdfence.NodeInfo) time.Duration {
-	own := c.count(now)
+func (c *recurrence) yield(now time.Time, epoch int64, clock etcdfence.NodeClock, peers []etcdfence.NodeInfo) time.Duration {
+	own := etcdfence.NodeInfo{Repair: etcdfence.NodeRepair{Recurrences: c.count(now)}, Clock: clock}.Unreliability()
 	if !slices.ContainsFunc(peers, func(p etcdfence.NodeInfo) bool {
-		return p.Role == engine.Replica.String() && p.Repair.Recurrences < own
+		return p.Role == engine.Replica.String() && p.Unreliability() < own
 	}) {
 		return 0
 	}
@@ -66,9 +66,10 @@ func (c *recurrence) yield(now time.Time, epoch int64, peers []etcdfence.NodeInf
 	return max(0, c.yieldUntil.Sub(now))
 }
 
-// Yield returns how much longer a replica that could campaign after an epoch should not. Any goroutine may call it.
-func (r *Repairer) Yield(epoch int64) time.Duration {
-	return locked(r, func() time.Duration { return r.recurrence.yield(time.Now(), epoch, r.env.Peers()) })
+// Yield returns how much longer a replica that could campaign after an epoch should not, because of its data or its
+// clock. Any goroutine may call it.
+func (r *Repairer) Yield(epoch int64, clock etcdfence.NodeClock) time.Duration {
+	return locked(r, func() time.Duration { return r.recurrence.yield(time.Now(), epoch, clock, r.env.Peers()) })
 }
 
 // mustReload reports whether a delay ends early: no other node has the data, or a repair may have removed the cause.

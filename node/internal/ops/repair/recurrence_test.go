@@ -29,7 +29,7 @@ func TestOnlyABetterReplicaIsWaitedFor(t *testing.T) {
 		want        time.Duration
 	}{{0, 0, "replica", 0}, {1, 0, "replica", lastChoiceFor}, {1, 1, "replica", 0}, {1, 0, "loading", 0}, {1, 0, "primary", 0}} {
 		r, peers := recurrence{times: c.own + 1, last: now}, []etcdfence.NodeInfo{{Role: c.role, Repair: etcdfence.NodeRepair{Recurrences: c.theirs}}}
-		if first, later := r.yield(now, 7, peers), r.yield(now.Add(lastChoiceFor), 7, peers); first != c.want || later != 0 {
+		if first, later := r.yield(now, 7, etcdfence.NodeClock{}, peers), r.yield(now.Add(lastChoiceFor), 7, etcdfence.NodeClock{}, peers); first != c.want || later != 0 {
 			t.Errorf("%+v: waits %v, and then %v", c, first, later)
 		}
 	}

@@ -11,6 +11,7 @@ func TestRequestsAreCoalescedAndReachTheControlPlane(t *testing.T) {
 	committed := uint64(10)
 	s := &Snapshotter{cfg: Config{Managed: true, Keep: 2}, env: Env{
 		Settings:    func() Settings { return Settings{Retention: snapshot.DefaultRetention} },
+		WrongClock:  func() bool { return false },
 		Serving:     func() bool { return true },
 		Committed:   func() uint64 { return committed },
 		ReplayAfter: func(uint64) time.Duration { return 0 },

@@ -52,7 +52,7 @@ func (s *Snapshotter) Run(ctx context.Context) error {
 // mayBeDue estimates without a request, from the log that the node has seen since the last check.
 func (s *Snapshotter) mayBeDue() bool {
 	now := time.Now()
-	if s.TakenBy() != byNodes || !s.env.Serving() || now.Before(s.notUntil) {
+	if s.TakenBy() != byNodes || !s.env.Serving() || s.env.WrongClock() || now.Before(s.notUntil) {
 		return false
 	}
 	if _, away := s.env.Store.Outage(); away {

@@ -59,6 +59,7 @@ type Env struct {
 	Serving    func() bool // the node has loaded its data and caught up, and is not in a standby
 	IsReplica  func() bool // and its data is not disputed
 	HasReplica func() bool // the node is the primary, and a replica follows it
+	WrongClock func() bool // the wall clock, which dates a snapshot, is unchecked or outvoted
 
 	Logged      func() uint64                  // payload bytes that the node has appended or applied
 	Committed   func() uint64                  // the last committed entry that the node has

@@ -30,6 +30,8 @@ type Data struct {
 	Indexes  *search.Set
 	// Served returns the slots that the shard serves.
 	Served func() slot.Set
+	// Now returns the time by which keys expire.
+	Now func() time.Time
 }
 
 // Env is what Commands needs from the engine.

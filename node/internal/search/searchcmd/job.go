@@ -161,7 +161,7 @@ func (j *job) now() int64 {
 	if x := j.inPlace; x != nil {
 		return x.Now - x.ExpiryLag
 	}
-	now := time.Now().UnixMilli()
+	now := j.env.Now().UnixMilli()
 	return now - j.client.ExpiryLag(now)
 }
 

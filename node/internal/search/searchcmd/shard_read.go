@@ -84,7 +84,7 @@ func (r *shardRead) open(h *fanout.Header) (done bool, err error) {
 	if h.Definition == nil {
 		return true, nil
 	}
-	if r.view, err = r.shard.env.Indexes.Open(r.req.Index, time.Now().UnixMilli()); r.view == nil {
+	if r.view, err = r.shard.env.Indexes.Open(r.req.Index, r.shard.env.Now().UnixMilli()); r.view == nil {
 		if r.shard.env.Indexes.AwaitsOutcome(r.req.Index) {
 			r.Idle()
 		}
