@@ -36,13 +36,13 @@ func (s *shardDecider) awaitRepair() bool {
 	return true
 }
 
-// byReliability orders the successors of a primary. A node whose data keeps differing comes last.
+// byReliability orders the successors of a primary. A node whose data keeps differing, or whose clock is outvoted, comes last.
 func byReliability(a, b *member) int {
-	recurrences := func(m *member) int {
+	rank := func(m *member) int {
 		if m.node == nil {
 			return 0
 		}
-		return m.node.Repair.Recurrences
+		return m.node.Unreliability()
 	}
-	return recurrences(a) - recurrences(b)
+	return rank(a) - rank(b)
 }

@@ -223,7 +223,11 @@ func (s *shardDecider) handover(from *member, to []*member, why string) {
 		return cmp.Or(byReliability(a, b), cmp.Compare(b.node.Applied, a.node.Applied), cmp.Compare(a.number(), b.number()))
 	})
 	s.wake(s.in.Policy.HandoverRetry)
-	s.act(Handover{Shard: s.i, From: from.Node, To: to[tries%len(to)].Node, Epoch: epoch, Why: why})
+	next := to[tries%len(to)]
+	if next.node.Clock.Outvoted() {
+		why += ", although " + next.node.ClockProblem()
+	}
+	s.act(Handover{Shard: s.i, From: from.Node, To: next.Node, Epoch: epoch, Why: why})
 }
 
 func leaderEpoch(l *etcdfence.Leader) int64 {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/crypto/masterkey"
@@ -17,6 +18,7 @@ func TestCheckSuccessor(t *testing.T) {
 	nodes := []etcdfence.NodeInfo{
 		{ID: "a", Role: "primary"}, {ID: "b", Role: "replica"}, {ID: "c", Role: "loading"}, {ID: "x", Role: "replica", Shard: 1},
 	}
+	ahead := etcdfence.NodeInfo{ID: "d", Role: "replica", Clock: etcdfence.NodeClock{Skew: 2 * time.Hour}}
 	for _, c := range []struct {
 		nodes    []etcdfence.NodeInfo
 		to       string
@@ -25,6 +27,9 @@ func TestCheckSuccessor(t *testing.T) {
 	}{
 		{nodes, "", false, ""},
 		{nodes, "b", false, ""},
+		{[]etcdfence.NodeInfo{ahead, nodes[1]}, "", false, ""},
+		{[]etcdfence.NodeInfo{ahead, nodes[1]}, "d", false, "the clock of node d is 2h0m0s ahead"},
+		{[]etcdfence.NodeInfo{ahead}, "", false, "the clock of node d is 2h0m0s ahead"},
 		{nodes, "c", false, "still loading"},
 		{nodes, "x", true, `no replica "x" (its replicas: b, c)`},
 		{nodes, "z", true, `no replica "z"`},

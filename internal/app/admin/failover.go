@@ -68,24 +68,26 @@ func (s Shard) Failover(ctx context.Context, to string) (*FailoverResult, error)
 
 // checkSuccessor returns an error if the node to, or with an empty to every node, is unable to take over.
 func checkSuccessor(cluster string, nodes []etcdfence.NodeInfo, shard int, leader, to string) error {
-	var ready, others, quarantined []string
+	var ready, others, refused []string
 	for _, n := range nodes {
 		if n.Shard != shard || n.ID == leader {
 			continue
 		}
 		if (to == "" || n.ID == to) && n.Repair.Quarantine != "" {
-			quarantined = append(quarantined, quarantineText(cluster, n))
+			refused = append(refused, quarantineText(cluster, n))
 		}
 		others = append(others, n.ID)
-		if n.Role == node.RoleReplica.String() {
+		if (to == "" || n.ID == to) && n.Clock.Outvoted() {
+			refused = append(refused, n.ClockProblem()+": correct it before the node becomes the primary")
+		} else if n.Role == node.RoleReplica.String() {
 			ready = append(ready, n.ID)
 		}
 	}
 	switch {
 	case to == "" && len(ready) > 0 || slices.Contains(ready, to):
 		return nil
-	case len(quarantined) > 0:
-		return errors.New(strings.Join(quarantined, "\n"))
+	case len(refused) > 0:
+		return errors.New(strings.Join(refused, "\n"))
 	case to != "" && slices.Contains(others, to):
 		return fmt.Errorf("node %s is still loading the data and cannot take over yet", to)
 	case to != "":

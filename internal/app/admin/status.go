@@ -139,6 +139,8 @@ type NodeStatus struct {
 	Halted bool `json:"halted,omitempty"`
 	// Recurrences counts how often its data has recently differed again after a reload.
 	Recurrences int `json:"recurring_differences,omitempty"`
+	// ClockProblem describes its clock, if that is outvoted.
+	ClockProblem string `json:"clock_problem,omitempty"`
 }
 
 // SnapshotStatus describes one shard's part of a snapshot.
@@ -258,7 +260,7 @@ func nodesOf(cluster string, shard int, nodes []etcdfence.NodeInfo) []NodeStatus
 	all := []NodeStatus{}
 	for _, n := range nodes {
 		if n.Shard == shard {
-			all = append(all, NodeStatus{n.ID, n.Address, n.TLSAddress, n.AZ, n.Role, n.Applied, n.Version, n.Started, n.Snapshotting, n.SnapshotError, n.Encryption, n.Placement.RTT.Microseconds(), n.SlowScript, n.WriteStop, quarantineText(cluster, n), n.Repair.Saved, n.Repair.Halted, n.Repair.Recurrences})
+			all = append(all, NodeStatus{n.ID, n.Address, n.TLSAddress, n.AZ, n.Role, n.Applied, n.Version, n.Started, n.Snapshotting, n.SnapshotError, n.Encryption, n.Placement.RTT.Microseconds(), n.SlowScript, n.WriteStop, quarantineText(cluster, n), n.Repair.Saved, n.Repair.Halted, n.Repair.Recurrences, n.ClockProblem()})
 		}
 	}
 	return all

@@ -167,6 +167,9 @@ func printShard(w io.Writer, c *admin.Status, s *admin.ShardStatus, now time.Tim
 		} else if n.Recurrences > 0 {
 			rows = append(rows, [2]string{"repair", fmt.Sprintf("%s is the last choice as primary, because its data has differed %d times. Test the machine's memory.", n.ID, n.Recurrences+1)})
 		}
+		if n.ClockProblem != "" {
+			rows = append(rows, [2]string{"clock", n.ClockProblem + ", so it is the last choice as primary. Check the machine's time synchronization."})
+		}
 		if n.Saved != "" {
 			rows = append(rows, [2]string{"saved", n.ID + " saved its version of the data at " + n.Saved})
 		}
