@@ -1157,6 +1157,7 @@ components:
         create: {$ref: "#/components/schemas/RestoreKeys", description: "Keys to create"}
         overwrite: {$ref: "#/components/schemas/RestoreKeys", description: "Keys to overwrite"}
         delete: {$ref: "#/components/schemas/RestoreKeys", description: "Keys to delete"}
+        expired_early: {$ref: "#/components/schemas/RestoreKeys", description: "Those of `create` and `overwrite` that a wrong clock has expired, wholly or in part"}
         indexes: {type: array, items: {type: string}, description: "Search indexes and aliases to create"}
         changed: {$ref: "#/components/schemas/RestoreKeys", description: "Changed keys that this mode leaves"}
         added: {$ref: "#/components/schemas/RestoreKeys", description: "New keys that this mode leaves"}

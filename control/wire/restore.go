@@ -59,6 +59,8 @@ type RestorePlan struct {
 	Create    RestoreKeys  `json:"create"`
 	Overwrite RestoreKeys  `json:"overwrite"`
 	Delete    RestoreKeys  `json:"delete"`
+	// ExpiredEarly are those of Create and Overwrite that a wrong clock has expired, or of which it has expired fields.
+	ExpiredEarly RestoreKeys `json:"expired_early,omitzero"`
 	// Indexes are the search indexes and aliases that the plan creates.
 	Indexes []string `json:"indexes,omitempty"`
 	// The plan leaves these keys as they are.

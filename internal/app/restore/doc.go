@@ -30,7 +30,8 @@
 //
 // A restore never evicts. It stops with ErrMemory before the key that would exceed maxmemory.
 //
-// Expiry times are absolute: keys and hash fields whose time has passed are not restored.
+// Expiry times are absolute: keys and hash fields whose time has passed are not restored. Those that were deleted as
+// expired although their time has not come are restored, and counted in Summary.ExpiredEarly.
 //
 // A restore of all keys of database 0 first creates the missing search indexes and aliases. Other definitions and
 // function libraries are left as they are, and the plan names those that differ.

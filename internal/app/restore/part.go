@@ -104,13 +104,13 @@ func (r *Restorer) compareOrigin(ctx context.Context, pt *part, o *origin, s *Su
 	if sharded {
 		sel.slots = &o.slots
 	}
-	keys := logslice.NewSet(sel.hasName)
+	keys, early := logslice.NewSet(sel.hasName), newEarlyExpiries(s.Basis.Planned)
 	var err error
 	redefined := true
 	if !o.stayed {
 		// The logs of the owners in between may be gone. Keys that have only moved compare as equal.
 		keys.AddMatching(sel.dbs...)
-	} else if redefined, err = r.log(pt.now.Shard).addChanged(ctx, keys, sel, past.Point{Seq: o.then.Seq, Units: o.then.Units}, pt.now.Seq, progress); err != nil {
+	} else if redefined, err = r.log(pt.now.Shard).addChanged(ctx, keys, early, sel, past.Point{Seq: o.then.Seq, Units: o.then.Units}, pt.now.Seq, progress); err != nil {
 		return ofShard(sharded, pt.now.Shard, err)
 	}
 	if redefined {
@@ -128,5 +128,7 @@ func (r *Restorer) compareOrigin(ctx context.Context, pt *part, o *origin, s *Su
 	if ks, err = r.load(ctx, o.then, keys, progress); err != nil {
 		return ofShard(sharded, o.then.Shard, err)
 	}
-	return pt.compare(ctx, ks, keys, now, s, progress)
+	err = pt.compare(ctx, ks, keys, now, early, s, progress)
+	s.Notes = append(s.Notes, early.notes(Point{Shard: o.then.Shard, Seq: o.then.Seq}, sharded)...)
+	return err
 }

@@ -71,6 +71,7 @@ type facts struct {
 	expired bool // and that state of it has expired since
 	exists  bool // at the plan's position
 	equal   bool // to its state then, if it has both
+	early   bool // only an early expiry has changed it since
 }
 
 func decide(mode Mode, f facts) verdict {
@@ -87,7 +88,7 @@ func decide(mode Mode, f facts) verdict {
 		return create
 	case f.equal:
 		return same
-	case mode == Overwrite, mode == Exact:
+	case mode == Overwrite, mode == Exact, f.early: // the last only adds fields to a hash, so it loses no write
 		return overwrite
 	}
 	return leaveChanged
@@ -214,7 +215,7 @@ func outline(ctx context.Context, ks *keyspace.Keyspace, in *logslice.Set, now i
 }
 
 // compare adds the steps for a set of keys, which ks has as of the restore point. The part takes over ks. It empties present.
-func (p *part) compare(ctx context.Context, ks *keyspace.Keyspace, in *logslice.Set, present map[keyName]keyOutline, s *Summary, progress Progress) error {
+func (p *part) compare(ctx context.Context, ks *keyspace.Keyspace, in *logslice.Set, present map[keyName]keyOutline, early *earlyExpiries, s *Summary, progress Progress) error {
 	p.then = append(p.then, ks)
 	mode, then, now := s.Basis.Request.Mode, s.Basis.Time.UnixMilli(), s.Basis.Planned.UnixMilli()
 	note := func(db int, key []byte, v verdict, growth int64) {
@@ -227,13 +228,13 @@ func (p *part) compare(ctx context.Context, ks *keyspace.Keyspace, in *logslice.
 		}
 	}
 	err := eachKey(ctx, ks, in, progress, func(db *keyspace.DB, ref keyspace.Ref) {
-		if expired(ref, then) {
+		if expired(ref, min(then, now)) { // a clock that was ahead may have dated the restore point
 			return
 		}
 		name := keyName{db.Index(), string(ref.Key())}
 		is, exists := present[name]
 		delete(present, name)
-		f := facts{existed: true, expired: expired(ref, now), exists: exists}
+		f := facts{existed: true, expired: expired(ref, now), exists: exists, early: early.only(name)}
 		if !f.expired {
 			dropExpiredFields(ref, now)
 		}
@@ -241,7 +242,9 @@ func (p *part) compare(ctx context.Context, ks *keyspace.Keyspace, in *logslice.
 			digest, _ := db.KeyDigest(ref.Key())
 			f.equal = digest == is.digest
 		}
-		note(name.db, ref.Key(), decide(mode, f), ref.MemoryUsed()-is.bytes)
+		v := decide(mode, f)
+		early.count(s, name, v)
+		note(name.db, ref.Key(), v, ref.MemoryUsed()-is.bytes)
 	})
 	if err != nil {
 		return err

@@ -53,6 +53,8 @@ type Summary struct {
 	Create    Keys  `json:"create"`
 	Overwrite Keys  `json:"overwrite"`
 	Delete    Keys  `json:"delete"`
+	// ExpiredEarly are those of Create and Overwrite that a wrong clock has expired, or of which it has expired fields.
+	ExpiredEarly Keys `json:"expired_early,omitzero"`
 	// Indexes are the search indexes and aliases that the plan creates.
 	Indexes []string `json:"indexes,omitempty"`
 

@@ -57,9 +57,10 @@ const (
 	perName = 64
 )
 
-// addChanged adds to a set all selected keys that were written between a restore point and a position. The other
-// keys need no memory: they differ by expiry at most. It reports whether index definitions or libraries were written.
-func (l shardLog) addChanged(ctx context.Context, changed *logslice.Set, sel selection, point past.Point, position uint64, progress Progress) (redefined bool, _ error) {
+// addChanged adds to a set all selected keys that were written between a restore point and a position, or may have
+// expired early. The other keys need no memory: they differ at most by an expiry whose time has come.
+// It reports whether index definitions or libraries were written.
+func (l shardLog) addChanged(ctx context.Context, changed *logslice.Set, early *earlyExpiries, sel selection, point past.Point, position uint64, progress Progress) (redefined bool, _ error) {
 	from, err := l.Log.Position(ctx, point.Seq)
 	if err != nil {
 		return false, l.ExplainGap(ctx, point.Seq, err)
@@ -69,16 +70,26 @@ func (l shardLog) addChanged(ctx context.Context, changed *logslice.Set, sel sel
 	end, err := l.Log.Read(ctx, from, position, func(e *wal.Entry, _ logread.Place) error {
 		progress("finding the changed keys", int64(e.Seq-point.Seq), int64(position-point.Seq))
 		return logslice.Effects(e, func(unit int, f wal.Effect) error {
-			if f.Expired || point.Includes(e.Seq, unit) {
+			if f.Expired && e.Time <= early.planned || point.Includes(e.Seq, unit) {
 				return nil
 			}
 			redefined = redefined || past.ChangesDefinitions(f)
 			if err := c.Parse(f); err != nil {
 				return err
 			}
+			if !f.Expired {
+				early.written(&c)
+			}
 			for _, w := range c.Writes {
-				if sel.hasDB(w.DB) && sel.hasName(w.Name) && changed.Add(w.Key) {
+				if !sel.hasDB(w.DB) || !sel.hasName(w.Name) {
+					continue
+				}
+				added := changed.Add(w.Key)
+				if added {
 					named += perName + len(w.Name)
+				}
+				if f.Expired {
+					early.expired(e, w.Key, added)
 				}
 			}
 			for _, db := range c.Whole {

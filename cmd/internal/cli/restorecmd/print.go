@@ -85,6 +85,7 @@ func printRestorePlan(w io.Writer, s restore.Summary) error {
 		fmt.Fprintf(&text, "  %-9s  %s: %s\n", "create", countIndexes(s), printable.Line(strings.Join(s.Indexes, ", ")))
 	}
 	line("overwrite", s.Overwrite, "")
+	line("including", s.ExpiredEarly, " that expired early")
 	line("delete", s.Delete, "")
 	line("leave", s.Changed, " changed since (--overwrite resets them)")
 	line("leave", s.Added, " added since (--exact deletes them)")

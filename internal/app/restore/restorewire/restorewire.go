@@ -84,6 +84,7 @@ func EncodePlan(s restore.Summary) wire.RestorePlan {
 	return wire.RestorePlan{
 		Basis: EncodeBasis(s.Basis), Create: EncodeKeys(s.Create), Overwrite: EncodeKeys(s.Overwrite), Delete: EncodeKeys(s.Delete), Indexes: s.Indexes,
 		Changed: EncodeKeys(s.Changed), Added: EncodeKeys(s.Added), Expired: EncodeKeys(s.Expired), Bytes: s.Bytes, Notes: s.Notes,
+		ExpiredEarly: EncodeKeys(s.ExpiredEarly),
 	}
 }
 
@@ -93,6 +94,7 @@ func DecodePlan(w wire.RestorePlan) (restore.Summary, error) {
 	return restore.Summary{
 		Basis: b, Create: DecodeKeys(w.Create), Overwrite: DecodeKeys(w.Overwrite), Delete: DecodeKeys(w.Delete), Indexes: w.Indexes,
 		Changed: DecodeKeys(w.Changed), Added: DecodeKeys(w.Added), Expired: DecodeKeys(w.Expired), Bytes: w.Bytes, Notes: w.Notes,
+		ExpiredEarly: DecodeKeys(w.ExpiredEarly),
 	}, err
 }
 
