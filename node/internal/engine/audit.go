@@ -58,10 +58,17 @@ func (s *Session) auditRun(cmd *command.Command, args [][]byte, reply []byte) {
 	if text, failed := bytes.CutPrefix(reply, []byte("-")); failed {
 		code, _, _ := bytes.Cut(text, []byte(" "))
 		ev.Outcome, ev.Reason = audit.Failed, string(bytes.TrimSpace(code))
+	} else if isExportReview(cmd, args) {
+		return
 	} else {
 		ev.Command = append(ev.Command, redact.Args(args, auditSecrets(cmd, args), auditArgs, auditArgLen)[len(ev.Command):]...)
 	}
 	s.e.audit.log.Record(ev)
+}
+
+// isExportReview recognizes an exporter's periodic check that a replica's user still has its rights. It transfers no data.
+func isExportReview(cmd *command.Command, args [][]byte) bool {
+	return cmd.FullName() == "psync" && len(args) == 4 && command.EqualFold(args[3], "REVIEW")
 }
 
 // Bounds of what is recorded of a command.

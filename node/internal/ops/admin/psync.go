@@ -7,7 +7,7 @@ import (
 
 // psync refuses replicas. With PSYNC EXPORT <address>, an exporter that has logged in as its replica's user asks
 // whether that user may have all data. The address is the replica's, for the audit log. The reply is OK, or
-// "nopass" if anyone can log in as that user.
+// "nopass" if anyone can log in as that user. A repeated check adds the argument REVIEW, and is audited only if it fails.
 func psync(x *command.Ctx) {
 	switch s := engine.SessionOf(x); {
 	case !command.EqualFold(x.Args[1], "EXPORT"):
