@@ -24,6 +24,7 @@ const handshakeTimeout = time.Minute
 type client struct {
 	Port
 	server    *Server
+	identity  identity
 	histories *histories
 	log       *slog.Logger
 

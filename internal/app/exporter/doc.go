@@ -8,7 +8,8 @@
 // A full sync begins a history: a random replication ID, a position in the log, and a backlog of bytes that the replica
 // has not acknowledged. Each replica reads the log at its own pace, so a slow one costs no memory. Histories end with
 // the process. If the log stops continuing one, as after a recovery that lost writes, the server exits instead of
-// erasing the replica, which may have the only copy of those writes.
+// erasing the replica, which may have the only copy of those writes. It also exits when the cluster is deleted, and
+// never serves a later one of that name.
 //
 // # The switch
 //

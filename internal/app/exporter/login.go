@@ -69,7 +69,7 @@ func (c *client) whileAuthorized(ctx context.Context, transfer func() error) err
 	var reviewer errgroup.Group
 	reviewer.Go(func() error {
 		for backoff.Sleep(ctx, reviewEvery) == nil {
-			if err := c.checkRights(ctx); wire.Refused(err) { // an unavailable primary is no reason
+			if err := c.checkRights(ctx, "REVIEW"); wire.Refused(err) { // an unavailable primary is no reason
 				c.record(audit.Event{Action: "login", Actor: c.login.user()}, err)
 				c.disconnect()
 				return fmt.Errorf("its user may no longer export: %w", err)
@@ -80,19 +80,20 @@ func (c *client) whileAuthorized(ctx context.Context, transfer func() error) err
 	err := transfer()
 	c.disconnect()
 	revoked := reviewer.Wait()
-	if _, isFatal := errors.AsType[fatal](err); isFatal || revoked == nil {
+	if isFatal(err) || revoked == nil {
 		return err
 	}
 	return revoked
 }
 
-// checkRights requires a user who may run PSYNC and read all keys.
-func (c *client) checkRights(ctx context.Context) error {
+// checkRights requires a user who may run PSYNC and read all keys. With the option REVIEW, the primary audits only
+// a refusal. Older nodes ignore options.
+func (c *client) checkRights(ctx context.Context, options ...string) error {
 	return c.askPrimary(ctx, func(conn *wire.Conn) error {
 		if err := c.login.send(conn); err != nil {
 			return err
 		}
-		reply, err := conn.Do("PSYNC", "EXPORT", c.nc.RemoteAddr().String())
+		reply, err := conn.Do(append([]string{"PSYNC", "EXPORT", c.nc.RemoteAddr().String()}, options...)...)
 		if respreply.Code(err) == "ERR" {
 			return respreply.Error("ERR the primary: " + errTooOld.Error())
 		}

@@ -1,6 +1,7 @@
 package exporter
 
 import (
+	"regexp"
 	"strings"
 	"testing"
 
@@ -32,6 +33,10 @@ func TestStreamEndsWhenItsUserLosesItsRights(t *testing.T) {
 	entitled.await("GET k", "after")
 	for _, server := range revoked {
 		contains(t, server.do("GET k"), "before")
+	}
+	events := regexp.MustCompile(`"audit":"command".*"actor":"entitled"`).FindAllString(s.Primary().Log(), -1)
+	if requests := strings.Count(s.exporter.Log(), `"actor":"entitled"`); len(events) == 0 || len(events) > requests {
+		t.Errorf("the primary has audited %d events for %d requests for a sync", len(events), requests)
 	}
 	if strings.Contains(s.exporter.Log(), "partial sync") {
 		t.Error("the stream of an entitled user was interrupted")

@@ -11,6 +11,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/redoubtdb/redoubt/internal/app/importer"
+	"github.com/redoubtdb/redoubt/internal/app/importer/wire"
 	"github.com/redoubtdb/redoubt/internal/base/backoff"
 	"github.com/redoubtdb/redoubt/internal/base/respreply"
 	"github.com/redoubtdb/redoubt/internal/etcd/etcderr"
@@ -48,6 +49,25 @@ func (c *client) admit(ctx context.Context, psync []string) error {
 		c.lineage = lineage(presented)
 	}
 	return nil
+}
+
+// explainLink is checkLink, but also tells a server that admit would refuse from one that only needs more time.
+func (c Cluster) explainLink(ctx context.Context, shard clusterlog.Shard, in wire.Info) error {
+	down := checkLink(in)
+	if down == nil || in["master_sync_in_progress"] == "1" {
+		return down
+	}
+	ps, err := c.promotions(ctx, shard)
+	if err != nil || ps.admits(in["master_replid"]) {
+		return down
+	}
+	promoted := strings.Join(ps.addresses(), ", ")
+	if in["role"] != "slave" {
+		return fmt.Errorf("it is not a replica, and cannot become one, because an earlier switch may have promoted %s. "+
+			"To erase it and copy the cluster, run `redoubt export --allow-sync` with its --to, and then send it REPLICAOF", promoted)
+	}
+	return fmt.Errorf("the export refuses it, because an earlier switch may have promoted %s. "+
+		"To keep its data and make it writable, send it REPLICAOF NO ONE. %s", promoted, resyncAdvice)
 }
 
 // Protected returns the addresses of the targets that a switch may have promoted. While there are any, only replicas

@@ -111,10 +111,13 @@ func promoteAndRestart(t *testing.T, build testenv.RedisBuild, aof string) {
 	server.crash()
 	moved := s.startConfigured(build, 0, "--appendonly", aof, "--dir", server.redis.Dir())
 	moved.keeps("newer")
+	s.says(1, "export --switch --to "+moved.addr, "the export refuses it", "REPLICAOF NO ONE", "--allow-sync", "Nothing was changed")
+	s.says(0, "export --status --to "+moved.addr, "not ready: the export refuses it")
 	moved.crash()
 
 	t.Log("an export to another server survives a restart, and does not expose the first")
 	other := startTarget(t, build)
+	s.says(1, "export --switch --to "+other.addr, "not a replica", "--allow-sync")
 	s.says(0, "export --allow-sync --to "+other.addr)
 	other.follow(s.addr(0))
 	s.restartExporter()

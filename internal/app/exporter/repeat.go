@@ -92,6 +92,7 @@ func (p *pair) promoted() bool { return p.state != stillReplicating && p.state !
 
 // reconnect lets a target that was never promoted sync again, and gives it a moment to do so.
 func (p *pair) reconnect(ctx context.Context, stop *keyspace.ExportStop) error {
+	p.report(fmt.Sprintf("Waiting up to %v for %v to reconnect, which needs a running export.", requestTimeout, p.target))
 	err := p.updatePromotions(ctx, func(ps *promotions) error {
 		ps.include(stop)
 		ps.allow(stop.History)

@@ -128,7 +128,7 @@ func (c Cluster) subscribe(ctx context.Context, shard clusterlog.Shard, server i
 	}
 	in, err := conn.Info()
 	if err == nil {
-		err = checkLink(in)
+		err = c.explainLink(ctx, shard, in)
 	}
 	if err == nil {
 		_, err = conn.Do("SUBSCRIBE", markChannel)

@@ -34,6 +34,14 @@ type Port struct {
 	Target   translate.Target
 }
 
+// stopped describes an error that ends the export, if there is one.
+func (p Port) stopped(err error) error {
+	if err == nil {
+		return nil
+	}
+	return fmt.Errorf("the export of shard %d has stopped: %w", p.Shard.Number, err)
+}
+
 // Server serves replicas.
 type Server struct {
 	Cluster Cluster
@@ -55,9 +63,14 @@ type fatal struct{ error }
 
 func (f fatal) Unwrap() error { return f.error }
 
+func isFatal(err error) bool {
+	_, ok := errors.AsType[fatal](err)
+	return ok
+}
+
 // Run serves until ctx ends, and then returns nil. It closes the listeners.
 //
-// Errors: translate.ErrUnsupported, translate.ErrResharding, and those of a log that cannot be continued.
+// Errors: translate.ErrUnsupported, translate.ErrResharding, and those of a deleted cluster or a log that cannot be continued.
 func (s *Server) Run(ctx context.Context) error {
 	s.builds, s.logins = semaphore.NewWeighted(1), semaphore.NewWeighted(maxLogins)
 	s.refusals = rate.NewLimiter(1, quickRefusals)
@@ -66,14 +79,21 @@ func (s *Server) Run(ctx context.Context) error {
 	for _, p := range s.Ports {
 		context.AfterFunc(ctx, func() { _ = p.Listener.Close() })
 		g.Go(func() error {
-			s.accept(ctx, g, p)
-			return nil
+			id, err := identify(ctx, p.Shard)
+			if err == nil {
+				g.Go(func() error { return p.stopped(id.watch(ctx)) })
+				s.accept(ctx, g, p, id)
+			}
+			if ctx.Err() != nil {
+				return nil
+			}
+			return p.stopped(err)
 		})
 	}
 	return g.Wait()
 }
 
-func (s *Server) accept(ctx context.Context, g *errgroup.Group, p Port) {
+func (s *Server) accept(ctx context.Context, g *errgroup.Group, p Port, id identity) {
 	known, room := new(histories), semaphore.NewWeighted(maxConnections)
 	for room.Acquire(ctx, 1) == nil {
 		nc, err := p.Listener.Accept()
@@ -86,10 +106,10 @@ func (s *Server) accept(ctx context.Context, g *errgroup.Group, p Port) {
 		}
 		g.Go(func() error {
 			defer room.Release(1)
-			c := &client{server: s, Port: p, histories: known, log: s.Logger.With("shard", p.Shard.Number, "replica", nc.RemoteAddr().String())}
+			c := &client{server: s, Port: p, identity: id, histories: known, log: s.Logger.With("shard", p.Shard.Number, "replica", nc.RemoteAddr().String())}
 			err := c.serve(ctx, nc)
-			if _, ok := errors.AsType[fatal](err); ok {
-				return fmt.Errorf("the export of shard %d has stopped: %w", p.Shard.Number, err)
+			if isFatal(err) {
+				return p.stopped(id.explain(ctx, err))
 			}
 			if err != nil && ctx.Err() == nil {
 				c.log.Warn("replica disconnected", "err", err)

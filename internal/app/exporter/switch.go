@@ -21,7 +21,7 @@ import (
 )
 
 const (
-	// prepareTimeout bounds the checks and the catching up before writes stop.
+	// prepareTimeout bounds the checks, and then the catching up, before writes stop.
 	prepareTimeout = 5 * time.Minute
 	// closeBehind is the lag at which writes are stopped. A longer timeout than the default allows more, in proportion.
 	closeBehind = 4 * markEvery
@@ -36,6 +36,14 @@ type Switch struct {
 	Targets []importer.Server // one for each shard
 	// Timeout is how long writes may be stopped before the promotion.
 	Timeout time.Duration
+	// Progress, if set, is told what the switch waits for. It must be safe for concurrent use.
+	Progress func(string)
+}
+
+func (s Switch) report(text string) {
+	if s.Progress != nil {
+		s.Progress(text)
+	}
 }
 
 // Result describes a finished switch.
@@ -81,7 +89,12 @@ func (s Switch) Run(ctx context.Context) (r Result, _ error) {
 		}
 		return err
 	}
-	if err := within(prepareTimeout, (*pair).prepare, (*pair).closeIn); err != nil {
+	err := within(prepareTimeout, (*pair).prepare)
+	if err == nil {
+		s.report("Waiting until the target is close behind; writes stop only then. Interrupt this command to cancel.")
+		err = within(prepareTimeout, (*pair).closeIn)
+	}
+	if err != nil {
 		return r, fmt.Errorf("%w. Nothing was changed", err)
 	}
 	began := time.Now()

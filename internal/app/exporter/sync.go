@@ -24,6 +24,9 @@ const stallTimeout = time.Minute
 
 // replicate answers SYNC, or PSYNC with its two arguments.
 func (c *client) replicate(ctx context.Context, psync []string) error {
+	if err := c.identity.check(ctx); err != nil {
+		return err
+	}
 	h, unsent := c.resume(psync)
 	if h == nil {
 		var id [20]byte
@@ -82,6 +85,9 @@ func (c *client) fullSync(ctx context.Context, h *history, announce bool) (err e
 	}
 	sending := false
 	send := func(b snapshot.Built) error {
+		if err := c.identity.check(ctx); err != nil { // the build may have waited for a long time
+			return err
+		}
 		stopKeepAlive()
 		for _, index := range b.State.Indexes().All() {
 			c.log.Warn("a search index is not exported: create it on the target after the switch", "index", index.Name)

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log"
 	"net"
 	"slices"
 	"time"
@@ -164,7 +165,8 @@ func allowSync(ctx context.Context, cmd *cobra.Command, c exporter.Cluster, shar
 }
 
 func runSwitch(ctx context.Context, cmd *cobra.Command, s exporter.Switch) error {
-	fmt.Fprintln(cmd.ErrOrStderr(), "Waiting until the target is close behind; writes stop only then. Interrupt this command to cancel.")
+	progress := log.New(cmd.ErrOrStderr(), "", 0)
+	s.Progress = func(text string) { progress.Print(text) }
 	r, err := s.Run(ctx)
 	if err != nil {
 		return fmt.Errorf("%v", err) // not wrapped: after an interrupt too, the text says whether writes are stopped
