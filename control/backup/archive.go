@@ -39,6 +39,8 @@ type storedSnapshot struct {
 	files    []s3segments.ObjectInfo // the manifest is last
 	raw      []byte                  // the manifest; nil: there is none
 	manifest snapshot.Manifest       // as far as it can be parsed
+	// unreadable is set if the store does not deliver the manifest. It is then missing from files and raw.
+	unreadable bool
 }
 
 // readSnapshots groups a listing by snapshot, and reads the manifests.
@@ -58,12 +60,13 @@ func readSnapshots(ctx context.Context, store *s3segments.Store, objects []s3seg
 			s.files = slices.Insert(s.files, 0, o)
 			continue
 		}
-		s.files = append(s.files, o)
-		if s.raw, err = readManifest(ctx, store, o.Key); errors.Is(err, s3segments.ErrUnreadable) {
-			// Without its manifest, nothing proves whose snapshot it is.
-			return nil, fmt.Errorf("%w. Make it readable, or give it up by deleting %s from the bucket", err, store.URL(folder))
-		} else if err != nil {
+		switch raw, err := readManifest(ctx, store, o.Key); {
+		case errors.Is(err, s3segments.ErrUnreadable):
+			s.unreadable = true
+		case err != nil:
 			return nil, err
+		default:
+			s.files, s.raw = append(s.files, o), raw
 		}
 		if json.Unmarshal(s.raw, &s.manifest) != nil || s.manifest.CreatedAt.IsZero() {
 			s.manifest = snapshot.Manifest{CreatedAt: o.LastModified}
@@ -84,7 +87,7 @@ func readManifest(ctx context.Context, store *s3segments.Store, key string) ([]b
 func (s *storedSnapshot) disposable(r reconcile.Snapshot, keep bool) bool {
 	m := &s.manifest
 	switch {
-	case s.raw == nil: // unfinished, unless the resource has lost only its manifest
+	case s.raw == nil && !s.unreadable: // unfinished, unless the resource has lost only its manifest
 		return !keep || r.Status.Status != spec.Failed || len(r.Status.URIs) == 0
 	case Owns(r, m):
 		return !keep
@@ -101,6 +104,9 @@ func isImport(m *snapshot.Manifest) bool {
 }
 
 // retain copies the snapshots among objects that outlive their cluster. Its result is that of Purge.
+//
+// An unreadable manifest can neither be copied nor stay, because a new cluster would find it. The data files hold all
+// keys and can be imported without it, so they are kept alone. An unreadable data file stops the deletion.
 func (w *Worker) retain(ctx context.Context, from *s3segments.Store, cluster string, objects []s3segments.ObjectInfo, keep []string, progress func(string)) (map[string][]string, error) {
 	all, err := readSnapshots(ctx, from, objects)
 	if err != nil {
@@ -109,6 +115,9 @@ func (w *Worker) retain(ctx context.Context, from *s3segments.Store, cluster str
 	moved := map[string][]string{}
 	for _, s := range all {
 		r := w.resource(cluster, s.name)
+		if s.unreadable && listsFiles(r, from, s.files) {
+			s.manifest = snapshot.Manifest{Resource: resourceID(r)}
+		}
 		if s.disposable(r, slices.Contains(keep, s.name)) {
 			continue
 		}
@@ -121,6 +130,12 @@ func (w *Worker) retain(ctx context.Context, from *s3segments.Store, cluster str
 		case err != nil:
 		case !Owns(r, &s.manifest):
 			moved[reconcile.Unmanaged] = append(moved[reconcile.Unmanaged], uri)
+		case s.unreadable && r.Status.Status != spec.Failed: // the next attempt knows, and stops if it is the final snapshot
+			err = reconcile.ErrSnapshotUnreadable
+		case s.unreadable:
+			for _, old := range r.Status.URIs {
+				moved[s.name] = append(moved[s.name], uri+path.Base(old))
+			}
 		case r.Status.Status != spec.Failed:
 			moved[s.name], err = w.locateIn(ctx, folder, r)
 		}
@@ -161,10 +176,10 @@ func (w *Worker) archiveIn(ctx context.Context, from *s3segments.Store, cluster 
 	prefix := snapshotPrefix(s.name)
 	switch there, err := readManifest(ctx, to, prefix+manifestFile); {
 	case errors.Is(err, s3segments.ErrNotFound):
+	case errors.Is(err, s3segments.ErrUnreadable) && folder == deleted, err == nil && s.raw != nil && !bytes.Equal(there, s.raw):
+		return "", fmt.Errorf("%w: %s", snapshot.ErrNameTaken, to.URL(prefix))
 	case err != nil:
 		return "", err
-	case s.raw != nil && !bytes.Equal(there, s.raw):
-		return "", fmt.Errorf("%w: %s", snapshot.ErrNameTaken, to.URL(prefix))
 	}
 	for _, o := range s.files {
 		if err := w.copyObject(ctx, from, o.Key, to, prefix+path.Base(o.Key)); err != nil {
@@ -187,6 +202,10 @@ func (w *Worker) removeArchived(ctx context.Context, folder string, s reconcile.
 		own = Owns(s, m)
 	case errors.Is(err, snapshot.ErrNotFound): // an interrupted removal leaves files without a manifest
 		own = len(s.Status.URIs) > 0 && (folder != deleted || strings.HasPrefix(s.Status.URIs[0], store.URL(snapshotPrefix(s.Name))))
+	case errors.Is(err, s3segments.ErrUnreadable):
+		if own, err = ownsFolder(ctx, s, store); err != nil {
+			return err
+		}
 	case !errors.Is(err, snapshot.ErrDamaged):
 		return err
 	}

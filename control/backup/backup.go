@@ -32,7 +32,8 @@
 //
 // to _deleted/<cluster>/snapshots/<name>/ below the same prefix, where no cluster's data
 // can be. That includes snapshots without a resource, unless they are known to be automatic.
-// A resource adopts or removes a snapshot only if the manifest proves that it is its own.
+// A resource adopts or removes a snapshot only if the manifest proves that it is its own. If the
+// manifest is unreadable, a removal instead requires the locations and size that the resource lists.
 package backup
 
 import (
@@ -195,21 +196,7 @@ func (w *Worker) Remove(ctx context.Context, cluster, name string) error {
 		return err
 	}
 	resource := w.resource(cluster, name)
-	m, err := repo.Show(ctx, name)
-	switch {
-	case errors.Is(err, snapshot.ErrDamaged), err == nil && !Owns(resource, m):
-		w.log.Warn("keeping a snapshot whose manifest does not match the deleted resource", "cluster", cluster, "snapshot", name)
-	case err == nil:
-		if err := w.replaceBase(ctx, repo, m); err != nil {
-			return err
-		}
-		if _, err := w.child(ctx, cluster, "snapshot", "rm", name); err != nil {
-			return err
-		}
-		if err := w.collect(ctx, cluster); err != nil {
-			w.log.Warn("cannot clean up segments", "cluster", cluster, "err", err)
-		}
-	case !errors.Is(err, snapshot.ErrNotFound):
+	if err := w.removeLive(ctx, store, repo, resource); err != nil {
 		return err
 	}
 	for _, folder := range archives(resource.Status.CreatedAt) {
@@ -218,6 +205,36 @@ func (w *Worker) Remove(ctx context.Context, cluster, name string) error {
 		}
 	}
 	return errors.Join(w.endAttempts(ctx, cluster, name), w.finish(ctx, cluster, snapshotNote(name)))
+}
+
+// removeLive deletes the files that a resource has in its cluster's folder. The child refuses if the cluster needs them.
+func (w *Worker) removeLive(ctx context.Context, store *s3segments.Store, repo *snapshot.Repo, s reconcile.Snapshot) error {
+	cluster, own := s.Status.ClusterName, false
+	m, err := repo.Show(ctx, s.Name)
+	switch {
+	case errors.Is(err, snapshot.ErrNotFound):
+		return nil
+	case errors.Is(err, s3segments.ErrUnreadable):
+		own, err = ownsFolder(ctx, s, store)
+	case errors.Is(err, snapshot.ErrDamaged):
+		err = nil
+	case err == nil && Owns(s, m):
+		own, err = true, w.replaceBase(ctx, repo, m)
+	}
+	if err != nil {
+		return err
+	}
+	if !own {
+		w.log.Warn("keeping a snapshot whose manifest does not match the deleted resource", "cluster", cluster, "snapshot", s.Name)
+		return nil
+	}
+	if _, err := w.child(ctx, cluster, "snapshot", "rm", s.Name); err != nil {
+		return err
+	}
+	if err := w.collect(ctx, cluster); err != nil {
+		w.log.Warn("cannot clean up segments", "cluster", cluster, "err", err)
+	}
+	return nil
 }
 
 // child runs this program for a cluster and returns what it prints. It ends with ctx.

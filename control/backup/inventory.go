@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -53,14 +54,20 @@ func nameTaken(store *s3segments.Store, name string) string {
 		store.URL(snapshotPrefix(name)), name)
 }
 
+var errOnlyDataFiles = fmt.Errorf("%w: its manifest is lost. To restore it, give its files to `redoubt cluster create --snapshot-uris`", reconcile.ErrSnapshotDamaged)
+
 // Locate implements reconcile.Inventory. It searches in the order in which a snapshot moves, so a concurrent Purge cannot hide it.
 func (w *Worker) Locate(ctx context.Context, s reconcile.Snapshot) ([]string, error) {
+	var unreadable error // may be that of another snapshot with this name
 	for _, folder := range append([]string{live}, archives(s.Status.CreatedAt)...) {
 		if uris, err := w.locateIn(ctx, folder, s); errors.Is(err, s3segments.ErrUnreadable) {
-			return uris, fmt.Errorf("%w (%v)", reconcile.ErrSnapshotUnreadable, err)
+			unreadable = fmt.Errorf("%w (%v)", reconcile.ErrSnapshotUnreadable, err)
 		} else if !errors.Is(err, reconcile.ErrSnapshotLost) {
 			return uris, err
 		}
+	}
+	if unreadable != nil {
+		return nil, unreadable
 	}
 	uris := s.Status.URIs
 	if len(uris) == 0 || strings.HasPrefix(uris[0], strings.TrimRight(w.cfg.Store.URL, "/")+"/") {
@@ -81,6 +88,11 @@ func (w *Worker) locateIn(ctx context.Context, folder string, s reconcile.Snapsh
 	}
 	defer store.Close()
 	m, err := repo.Show(ctx, s.Name)
+	if errors.Is(err, snapshot.ErrNotFound) && folder != live && folder != deleted { // see retain
+		if own, err := ownsFolder(ctx, s, store); own || err != nil {
+			return nil, cmp.Or(err, errOnlyDataFiles)
+		}
+	}
 	if errors.Is(err, snapshot.ErrNotFound) || errors.Is(err, snapshot.ErrDamaged) || err == nil && !Owns(s, m) {
 		return nil, reconcile.ErrSnapshotLost
 	} else if err != nil {

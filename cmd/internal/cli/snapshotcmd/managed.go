@@ -18,6 +18,7 @@ import (
 	"github.com/redoubtdb/redoubt/control/reconcile"
 	"github.com/redoubtdb/redoubt/control/store"
 	"github.com/redoubtdb/redoubt/internal/storage/bucketkeys"
+	"github.com/redoubtdb/redoubt/s3segments"
 	"github.com/redoubtdb/redoubt/snapshot"
 )
 
@@ -30,6 +31,8 @@ const (
 	inManifest
 	// inEtcd: the control plane lists the snapshot.
 	inEtcd
+	// unknown: the manifest is unreadable.
+	unknown
 )
 
 // claimOn finds a control plane's claim on a snapshot. There is none against the control plane's own child process.
@@ -38,7 +41,9 @@ func claimOn(ctx context.Context, s *target.Session, name string) (claim, error)
 		return unclaimed, nil
 	}
 	m, err := s.Repo().Show(ctx, name)
-	if snapshot.Classify(err).OfObject() {
+	if errors.Is(err, s3segments.ErrUnreadable) {
+		return unknown, nil
+	} else if snapshot.Classify(err).OfObject() {
 		return unclaimed, nil // the control plane neither restores nor removes such a snapshot
 	} else if err != nil {
 		return unclaimed, err
@@ -90,6 +95,9 @@ func checkUnclaimed(ctx context.Context, s *target.Session, name string, force b
 		return fmt.Errorf("snapshot %[1]s belongs to the control plane: %[2]s", name, advice)
 	case c == inManifest && !force:
 		return fmt.Errorf("snapshot %[1]s was created by a control plane: %[2]s, or add --force if no control plane lists it", name, advice)
+	case c == unknown && !force:
+		return fmt.Errorf("the current data does not depend on snapshot %[1]s, but its manifest is unreadable, so it may belong to a control plane: "+
+			"add --force if no control plane lists it, and otherwise %[2]s", name, advice)
 	}
 	return err
 }

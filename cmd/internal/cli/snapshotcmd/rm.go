@@ -62,9 +62,12 @@ another process may be creating it. If that process has exited, use --force.
 		}
 		remove := s.Repo().RemoveAbandoned
 		if !*force {
-			remove = s.Repo().Remove
-			if err := checkRemovable(cmd.Context(), s, args[0]); err != nil {
+			unreadable, err := checkRemovable(cmd.Context(), s, args[0])
+			if err != nil {
 				return err
+			}
+			if !unreadable { // Remove's own checks need the manifest
+				remove = s.Repo().Remove
 			}
 		}
 		// This comes second because it may recommend --force, which skips the check above.
@@ -90,25 +93,52 @@ another process may be creating it. If that process has exited, use --force.
 	return cmd
 }
 
-// checkRemovable refuses to remove what the data cannot be loaded without.
-func checkRemovable(ctx context.Context, s *target.Session, name string) error {
+// checkRemovable refuses to remove what the data cannot be loaded without. It reports whether the manifest is unreadable.
+func checkRemovable(ctx context.Context, s *target.Session, name string) (unreadable bool, _ error) {
 	if err := snapshot.CheckName(name); err != nil {
-		return err
+		return false, err
 	}
 	all, err := s.Repo().List(ctx)
-	if err != nil {
-		return err
+	i := slices.IndexFunc(all, func(sum snapshot.Summary) bool { return sum.Name == name })
+	if err != nil || i < 0 {
+		return false, err
 	}
-	var doomed *snapshot.Manifest
-	for _, sum := range all {
-		if sum.Name == name {
-			if errors.Is(sum.Err, s3segments.ErrUnreadable) {
-				return fmt.Errorf("snapshot %s may be needed: %w", name, sum.Err)
-			}
-			doomed = sum.Manifest
+	doomed := all[i].Manifest
+	if unreadable = errors.Is(all[i].Err, s3segments.ErrUnreadable); unreadable {
+		if doomed, err = describeFiles(ctx, s, all, all[i]); err != nil {
+			return true, err
 		}
 	}
-	if doomed == nil || doomed.Cut { // not published, or no shard is loaded from it
+	return unreadable, checkUnneeded(ctx, s, all, name, doomed)
+}
+
+// describeFiles substitutes for an unreadable manifest. It refuses that of a repair, which forbids the use of earlier snapshots.
+func describeFiles(ctx context.Context, s *target.Session, all []snapshot.Summary, sum snapshot.Summary) (*snapshot.Manifest, error) {
+	shards, err := s.Store.Shards(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if !slices.Contains(shards, s.Shard) { // it may have only snapshots
+		shards = append(shards, s.Shard)
+	}
+	whole := new(snapshot.Manifest)
+	for _, shard := range shards {
+		switch part, err := snapshot.StandIn(ctx, s.Repo(), all, sum, shard); {
+		case err != nil:
+			return nil, err
+		case part == nil:
+		case part.Supersedes:
+			return nil, fmt.Errorf("snapshot %s may be needed, because removing it could undo a repair: %w", sum.Name, sum.Err)
+		default:
+			whole.Shards = append(whole.Shards, part.Shards...)
+		}
+	}
+	return whole, nil
+}
+
+// checkUnneeded requires that each of a snapshot's shards can be loaded without it.
+func checkUnneeded(ctx context.Context, s *target.Session, all []snapshot.Summary, name string, doomed *snapshot.Manifest) error {
+	if doomed == nil || doomed.Cut { // damaged, or no shard is loaded from it
 		return nil
 	}
 	for i := range doomed.Shards {
