@@ -45,6 +45,7 @@ func (a *API) clusters() *endpoint[spec.Cluster, spec.Cluster, spec.Cluster] {
 				return *c, err
 			}
 		}
+		a.warnOfMirrorConflict(r, was, c)
 		if was == nil && c.KMSKeyARN == "" {
 			c.KMSKeyARN = a.access.DefaultKMSKeyARN
 		}

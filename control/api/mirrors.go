@@ -42,6 +42,18 @@ func (a *API) settleMirror(r *request, was, c *spec.Cluster) error {
 	return a.checkUnpaired(r.Context(), c.Name)
 }
 
+// warnOfMirrorConflict looks into the store that a primary is about to be mirrored to. was is nil for a new cluster.
+func (a *API) warnOfMirrorConflict(r *request, was, c *spec.Cluster) {
+	if !c.Mirrored() || spec.CheckName(c.Name) != nil || was == nil && c.Standby || was != nil && was.MirrorStore == c.MirrorStore {
+		return
+	}
+	ctx, cancel := context.WithTimeout(r.Context(), requestTimeout/6)
+	defer cancel()
+	if warning := a.regions.MirrorConflict(ctx, c); warning != "" {
+		r.warn(warning)
+	}
+}
+
 // checkUnpaired refuses to take the store away from a cluster that still needs it for its pair.
 func (a *API) checkUnpaired(ctx context.Context, cluster string) error {
 	switch now, err := a.regions.Region(ctx, cluster); {

@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -27,12 +28,11 @@ func (a *API) checkClusterName(r *request, c *spec.Cluster) error {
 	if _, err := a.store.Clusters.Get(r.Context(), c.Name); !errors.Is(err, store.ErrNotFound) {
 		return err
 	}
-	problems, err := a.checkRival(r, c)
-	if err != nil {
-		return err
+	// A rival explains the data in this region's bucket too: it is that primary's mirror.
+	if problems, err := a.checkRival(r, c); err != nil || len(problems) > 0 {
+		return cmp.Or(err, problems.Err())
 	}
-	taken := a.findConflict(r, "name", func(ctx context.Context, n Names) (string, error) { return n.ClusterConflict(ctx, c.Name) })
-	return append(problems, taken...).Err()
+	return a.findConflict(r, "name", func(ctx context.Context, n Names) (string, error) { return n.ClusterConflict(ctx, c.Name) }).Err()
 }
 
 // checkRival looks for the name of a new primary in its mirror store.

@@ -1,13 +1,17 @@
 package api_test
 
 import (
+	"fmt"
+	"log/slog"
 	"strings"
 	"testing"
 
 	"github.com/redoubtdb/redoubt/control/api"
 	"github.com/redoubtdb/redoubt/control/internal/apitest"
+	"github.com/redoubtdb/redoubt/control/token"
 	"github.com/redoubtdb/redoubt/control/wire"
 	"github.com/redoubtdb/redoubt/etcdfence"
+	"github.com/redoubtdb/redoubt/internal/storage/bucketkeys"
 	"github.com/redoubtdb/redoubt/internal/storage/region/pairing"
 	"github.com/redoubtdb/redoubt/internal/storage/region/pairing/pairstore"
 	"github.com/redoubtdb/redoubt/internal/test/stores"
@@ -51,4 +55,50 @@ func TestSecondPrimaryIsRefused(t *testing.T) {
 	create(`"name":"recovered"`, 201, "rejoined")
 	s3.Kill()
 	create(`"name":"unseen"`, 201, "cannot be read")
+}
+
+func TestMirrorOfANamesakeIsReported(t *testing.T) {
+	s3 := stores.StartVersityGW(t)
+	west := s3segments.Config{URL: s3.URL("west"), Endpoint: s3.Endpoint, Region: s3.Region, PathStyle: true, AccessKey: s3.AccessKey, SecretKey: s3.SecretKey}
+	east, access := west, api.Access{MirrorStores: map[string]s3segments.Config{"west": west}}
+	east.URL = s3.URL("east")
+	a := apitest.StartWith(t, access)
+	a.Handler = api.New(api.Config{Etcd: a.Etcd, Store: a.Store, Tokens: token.Open(a.Etcd), Hosts: a.Hosts, Access: access, Objects: east, Logger: slog.New(slog.DiscardHandler)})
+	open := func(c s3segments.Config, cluster string) *s3segments.Store {
+		c.Cluster = cluster
+		bucket, err := s3segments.OpenStore(t.Context(), c)
+		if err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(bucket.Close)
+		return bucket
+	}
+	for _, name := range []string{"reused", "later", "own", "standby"} {
+		catalog := fmt.Sprintf("%s%020d", bucketkeys.MirrorCatalogs, 1)
+		if err := open(west, name).Put(t.Context(), catalog, []byte(`{"format":1,"number":1,"source":"FIRST"}`), s3segments.PutOptions{}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	own := s3segments.NewShard(open(east, "own"), 0)
+	if err := own.PutOwner(t.Context(), own.NewOwner("FIRST", 1)); err != nil {
+		t.Fatal(err)
+	}
+	for _, c := range []struct {
+		method, path, fields string
+		warned               bool
+	}{
+		{"POST", "", `"name":"reused","mirror_store":"west"`, true},
+		{"POST", "", `"name":"new","mirror_store":"west"`, false},
+		{"POST", "", `"name":"standby","mirror_store":"west","standby":true`, false},
+		{"POST", "", `"name":"later"`, false},
+		{"PATCH", "/later", `"version":1,"mirror_store":"west"`, true},
+		{"POST", "", `"name":"own"`, false},
+		{"PATCH", "/own", `"version":1,"mirror_store":"west"`, false},
+	} {
+		w := a.Do(t, apitest.Request{Method: c.method, Path: "/v1/clusters" + c.path, Token: a.Tokens[wire.Admin],
+			Body: `{"node_memory":"1GiB","acl_name":"open-access",` + c.fields + "}"})
+		if got := w.Header().Get(wire.WarningHeader); w.Code/100 != 2 || strings.Contains(got, "will not be mirrored") != c.warned {
+			t.Errorf("%+v: %d %s, with the warning %q", c, w.Code, w.Body, got)
+		}
+	}
 }

@@ -6,6 +6,8 @@ import (
 
 	"github.com/redoubtdb/redoubt/control/spec"
 	"github.com/redoubtdb/redoubt/etcdfence"
+	"github.com/redoubtdb/redoubt/internal/app/region"
+	"github.com/redoubtdb/redoubt/internal/storage/region/mirror"
 	"github.com/redoubtdb/redoubt/internal/storage/region/pairing"
 	"github.com/redoubtdb/redoubt/internal/storage/region/pairing/pairstore"
 )
@@ -28,6 +30,26 @@ func (s *Service) FindRival(ctx context.Context, c *spec.Cluster) (Rival, error)
 			"If it has, delete this cluster and create it with standby = true", c.MirrorStore, c.Name)}, nil
 	}
 	return decideRival(c, peer, recovered), nil
+}
+
+// MirrorConflict returns a warning if a primary's mirror store holds the copy of another cluster with its name, which
+// the mirror refuses to overwrite. It returns "" if a store cannot be read, because the mirror reports that.
+func (s *Service) MirrorConflict(ctx context.Context, c *spec.Cluster) (warning string) {
+	err := s.configured(ctx, c, func(cfg region.Config) error {
+		if cfg.Other == nil {
+			return nil
+		}
+		taken, err := mirror.HoldsOther(ctx, cfg.Other, cfg.Cluster.Store)
+		if taken {
+			warning = fmt.Sprintf("cluster %s will not be mirrored, because mirror store %s holds the copy of another cluster with this name, perhaps a deleted one. "+
+				"Use another name or another mirror store. If that copy is no longer needed, delete its folder instead, and the mirror starts by itself", c.Name, c.MirrorStore)
+		}
+		return err
+	})
+	if err != nil {
+		s.Logger.Warn("cannot check the mirror store for another cluster's copy", "cluster", c.Name, "err", err)
+	}
+	return warning
 }
 
 // hasLog reports whether etcd has a log that a new resource would continue, as it does after a recovery.
