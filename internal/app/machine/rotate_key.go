@@ -5,9 +5,11 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/redoubtdb/redoubt/control/spec"
 	"github.com/redoubtdb/redoubt/control/wire"
+	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/app/machine/home"
 	"github.com/redoubtdb/redoubt/internal/app/machine/roster"
 	"github.com/redoubtdb/redoubt/internal/crypto/keyring"
@@ -148,8 +150,38 @@ func (in *Installation) checkDataKeys(ctx context.Context, c wire.Resource[spec.
 			}
 		}
 		if !used || record.Wrapped.Key != masterKey {
-			return fmt.Errorf("the new data key of shard %d waits for: %s", shard.Number(), why)
+			peers, _ := etcdfence.Roster(ctx, fence) // without it, the primary's own words remain
+			return fmt.Errorf("the new data key of shard %d waits %s", shard.Number(), cmp.Or(describeOfflineWait(peers, masterKey, time.Now()), "for: "+why))
 		}
 	}
 	return nil
+}
+
+// describeOfflineWait explains a wait that needs nothing from the operator, given a shard's stored keyring.Roster.
+// It returns "" unless all nodes that lack the master key are offline.
+//
+// That is the normal case without replicas, where a restart replaces the node. The primary cannot tell its predecessor
+// from a partitioned node, which must not return to a log that it cannot decrypt.
+func describeOfflineWait(stored, masterKey string, now time.Time) string {
+	known := keyring.NewRoster("", 0)
+	if known.Restore(stored) != nil {
+		return ""
+	}
+	var last keyring.Peer
+	peers, _ := known.Peers(now)
+	for _, p := range peers {
+		switch {
+		case p.MasterKey == masterKey:
+		case p.OfflineUntil.IsZero():
+			return ""
+		case p.OfflineUntil.After(last.OfflineUntil):
+			last = p
+		}
+	}
+	if last.ID == "" {
+		return ""
+	}
+	return fmt.Sprintf("until %s UTC, in case node %s returns with the former master key. This is normal after a node was replaced, "+
+		"as in every cluster without replicas, and does not affect clients. The rotation then finishes by itself, even if you interrupt this command: repeat it to check",
+		last.OfflineUntil.UTC().Format(time.TimeOnly), last.ID)
 }

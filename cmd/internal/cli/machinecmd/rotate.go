@@ -78,6 +78,7 @@ other region of a pair, give the same file to --from.
 
 Nothing uses the key until you give your saved copy to --confirm. That restarts the
 servers and then the clusters, one at a time, and every shard gets a new data key.
+For a cluster without replicas, the command waits five minutes for that.
 Stored objects are not rewritten, so a former key still opens what was written with it.`,
 		Example: "  redoubt server rotate master-key --out new.key\n  redoubt server rotate master-key --confirm new.key",
 	}
