@@ -39,6 +39,8 @@ func TestNodeChecksFlags(t *testing.T) {
 		{append(whole, "--listen", "6379"), "host:port"},
 		{append(whole, "--store", "bucket"), "s3://bucket/prefix"},
 		{append(whole, "--nonsense"), "unknown flag: --nonsense"},
+		{[]string{"snapshot", "delete", "first", "--wait"}, "waits by default"},
+		{[]string{"standby", "create", "--wait"}, "waits by default"},
 	} {
 		_, stderr, code := cli(t, c.args...)
 		if code != exit.Usage || !strings.Contains(stderr, c.want) {

@@ -43,14 +43,22 @@ func (w *Waiter) Follow(cmd *cobra.Command, c *apiclient.Client, operation strin
 	ctx, cancel := context.WithTimeoutCause(cmd.Context(), w.Timeout, fmt.Errorf("timed out after %v", w.Timeout))
 	defer cancel()
 	p := output.NewProgress(cmd.ErrOrStderr(), "waiting")
+	reasons, stopLog := new(waitLog), func() {}
+	if asJSON, _ := cmd.Flags().GetBool("json"); !asJSON && !output.IsTerminal(cmd.ErrOrStderr()) {
+		stopLog = reasons.start(cmd.ErrOrStderr())
+	}
 	seen := false
 	err := c.Wait(ctx, operation, func(o wire.Operation) {
 		seen = true
 		p.Set("%s", OperationText(o))
+		if o.Progress.Text != "" { // it is empty during another attempt
+			reasons.set(printable.Line(o.Progress.Text))
+		}
 	})
+	stopLog()
 	p.Done()
 	if _, failed := errors.AsType[*apiclient.OperationError](err); err != nil && seen && !failed {
-		fmt.Fprintf(cmd.ErrOrStderr(), "The operation was not canceled: `redoubt operation wait %s`\n", operation)
+		fmt.Fprintf(cmd.ErrOrStderr(), "The operation continues in the background: `redoubt operation wait %s`\n", operation)
 	}
 	return err
 }

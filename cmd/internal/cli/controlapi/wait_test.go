@@ -13,6 +13,7 @@ import (
 
 	apiclient "github.com/redoubtdb/redoubt/control/client"
 	"github.com/redoubtdb/redoubt/control/wire"
+	"github.com/redoubtdb/redoubt/internal/test/bubble"
 )
 
 func TestInterruptedWaitNamesTheOperation(t *testing.T) {
@@ -41,4 +42,38 @@ func TestInterruptedWaitNamesTheOperation(t *testing.T) {
 			t.Errorf("%s: printed %q, and returned %v", operation.State, stderr.String(), err)
 		}
 	}
+}
+
+// stuckAPI reports an operation that keeps failing.
+type stuckAPI struct{}
+
+func (stuckAPI) RoundTrip(*http.Request) (*http.Response, error) {
+	operation, w := wire.Operation{State: wire.Running}, httptest.NewRecorder()
+	operation.Progress.Text = "retrying: it is needed"
+	w.Header().Set("Content-Type", "application/json")
+	err := json.NewEncoder(w).Encode(operation)
+	return w.Result(), err
+}
+
+func TestLongWaitGivesItsReasonWithoutATerminal(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		client, err := apiclient.New(apiclient.Config{URL: "https://127.0.0.1", Token: "token", Transport: stuckAPI{}})
+		if err != nil {
+			t.Fatal(err)
+		}
+		for flags, lines := range map[string]int{"--timeout 10s": 0, "--timeout 100s": 1, "--timeout 100s --json": 0} {
+			var cmd cobra.Command
+			var stderr strings.Builder
+			cmd.SetContext(t.Context())
+			cmd.SetErr(&stderr)
+			cmd.Flags().Bool("json", false, "")
+			w := AlwaysWait(&cmd)
+			if err := cmd.ParseFlags(strings.Fields(flags)); err != nil {
+				t.Fatal(err)
+			}
+			if err := w.Follow(&cmd, client, "op-1"); err == nil || strings.Count(stderr.String(), "Still waiting: retrying: it is needed\n") != lines {
+				t.Errorf("%s: printed %q, and returned %v", flags, stderr.String(), err)
+			}
+		}
+	})
 }

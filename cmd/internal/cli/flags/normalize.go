@@ -131,6 +131,9 @@ func ExplainError(cmd *cobra.Command, err error) error {
 		if typed == "" {
 			typed = unknown.GetSpecifiedName()
 		}
+		if verb := cmd.Flag("api") != nil && cmd.Flag("store") != nil; verb && typed == "wait" {
+			return usage.Errorf(cmd, "%w: omit it, because this command waits by default", err)
+		}
 		if like := suggest.Nearest(typed, names); like != "" {
 			return usage.Errorf(cmd, "%w, did you mean --%s?", err, like)
 		}
