@@ -56,6 +56,10 @@ func (a *API) settleDeletion(r *request, name string, d wire.DeleteCluster, o *s
 			d.Generation = cmp.Or(d.Generation, &region.Generation)
 		}
 	}
+	if now, err := a.regions.Region(r.Context(), name); err == nil && now.Paired && !now.Following {
+		r.warn("cluster " + name + " is the primary of a pair, and its standby stays read-only. To undo this deletion, run `redoubt promote` in the other region. " +
+			"A cluster that you restore here instead is no part of the pair, so never do both")
+	}
 	o.Check = new(store.Precondition(func(ctx context.Context) ([]clientv3.Cmp, error) { return a.checkDeletion(ctx, name, d.Generation) }))
 	return nil
 }

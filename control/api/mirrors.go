@@ -49,7 +49,14 @@ func (a *API) warnOfMirrorConflict(r *request, was, c *spec.Cluster) {
 	}
 	ctx, cancel := context.WithTimeout(r.Context(), requestTimeout/6)
 	defer cancel()
-	if warning := a.regions.MirrorConflict(ctx, c); warning != "" {
+	var warning string
+	if was != nil { // checkRival covers a new cluster
+		warning = a.regions.WriterInMirrorStore(ctx, c)
+	}
+	if warning == "" {
+		warning = a.regions.MirrorConflict(ctx, c)
+	}
+	if warning != "" {
 		r.warn(warning)
 	}
 }

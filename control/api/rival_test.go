@@ -57,13 +57,19 @@ func TestSecondPrimaryIsRefused(t *testing.T) {
 	create(`"name":"unseen"`, 201, "cannot be read")
 }
 
-func TestMirrorOfANamesakeIsReported(t *testing.T) {
+// startEast starts an API with a bucket of its own, and with the mirror store west.
+func startEast(t *testing.T) (_ *apitest.API, own, other s3segments.Config) {
 	s3 := stores.StartVersityGW(t)
 	west := s3segments.Config{URL: s3.URL("west"), Endpoint: s3.Endpoint, Region: s3.Region, PathStyle: true, AccessKey: s3.AccessKey, SecretKey: s3.SecretKey}
 	east, access := west, api.Access{MirrorStores: map[string]s3segments.Config{"west": west}}
 	east.URL = s3.URL("east")
 	a := apitest.StartWith(t, access)
 	a.Handler = api.New(api.Config{Etcd: a.Etcd, Store: a.Store, Tokens: token.Open(a.Etcd), Hosts: a.Hosts, Access: access, Objects: east, Logger: slog.New(slog.DiscardHandler)})
+	return a, east, west
+}
+
+func TestMirrorOfANamesakeIsReported(t *testing.T) {
+	a, east, west := startEast(t)
 	open := func(c s3segments.Config, cluster string) *s3segments.Store {
 		c.Cluster = cluster
 		bucket, err := s3segments.OpenStore(t.Context(), c)
@@ -79,6 +85,10 @@ func TestMirrorOfANamesakeIsReported(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+	promoted := &pairing.Record{Format: 1, Number: 1, Generation: 2, Phase: pairing.Promoted, Region: "west", Peer: "east"}
+	if err := pairstore.Open(open(west, "second")).Append(t.Context(), promoted); err != nil {
+		t.Fatal(err)
+	}
 	own := s3segments.NewShard(open(east, "own"), 0)
 	if err := own.PutOwner(t.Context(), own.NewOwner("FIRST", 1)); err != nil {
 		t.Fatal(err)
@@ -92,6 +102,8 @@ func TestMirrorOfANamesakeIsReported(t *testing.T) {
 		{"POST", "", `"name":"standby","mirror_store":"west","standby":true`, false},
 		{"POST", "", `"name":"later"`, false},
 		{"PATCH", "/later", `"version":1,"mirror_store":"west"`, true},
+		{"POST", "", `"name":"second"`, false},
+		{"PATCH", "/second", `"version":1,"mirror_store":"west"`, true},
 		{"POST", "", `"name":"own"`, false},
 		{"PATCH", "/own", `"version":1,"mirror_store":"west"`, false},
 	} {
@@ -99,6 +111,20 @@ func TestMirrorOfANamesakeIsReported(t *testing.T) {
 			Body: `{"node_memory":"1GiB","acl_name":"open-access",` + c.fields + "}"})
 		if got := w.Header().Get(wire.WarningHeader); w.Code/100 != 2 || strings.Contains(got, "will not be mirrored") != c.warned {
 			t.Errorf("%+v: %d %s, with the warning %q", c, w.Code, w.Body, got)
+		}
+	}
+}
+
+func TestDeletionOfAPrimaryNamesItsStandby(t *testing.T) {
+	a, _, _ := startEast(t)
+	for name, phase := range map[string]pairing.Phase{"primary": pairing.Primary, "standby": pairing.Following, "detached": pairing.Detached} {
+		caller{t, a, a.Tokens[wire.Admin]}.do(201, `POST clusters {"node_memory":"1GiB","acl_name":"open-access","name":"`+name+`"}`)
+		if err := pairstore.Publish(t.Context(), a.Etcd, name, &pairing.Record{Format: 1, Number: 1, Generation: 1, Phase: phase, Region: "east", Peer: "west"}); err != nil {
+			t.Fatal(err)
+		}
+		w := a.Do(t, apitest.Request{Method: "DELETE", Path: "/v1/clusters/" + name, Token: a.Tokens[wire.Admin]})
+		if got := w.Header().Get(wire.WarningHeader); w.Code != 202 || strings.Contains(got, "redoubt promote") != (phase == pairing.Primary) {
+			t.Errorf("%s: %d %s, with the warning %q", name, w.Code, w.Body, got)
 		}
 	}
 }

@@ -32,6 +32,16 @@ func (s *Service) FindRival(ctx context.Context, c *spec.Cluster) (Rival, error)
 	return decideRival(c, peer, recovered), nil
 }
 
+// WriterInMirrorStore returns a warning if the store that an existing cluster is about to be mirrored to belongs to a
+// primary. That is no reason to refuse: both already run, and only with that store can this region report it, or rejoin.
+func (s *Service) WriterInMirrorStore(ctx context.Context, c *spec.Cluster) string {
+	if peer, _ := s.peerRecord(ctx, c); peer == nil || !peer.OwnsLog() { // the mirror reports a store that cannot be read
+		return ""
+	}
+	return fmt.Sprintf("cluster %s will not be mirrored, because mirror store %s holds another primary with this name, so both regions may accept writes. "+
+		"Keep clients away from one of them. To follow the other region, delete this cluster and create it with standby = true", c.Name, c.MirrorStore)
+}
+
 // MirrorConflict returns a warning if a primary's mirror store holds the copy of another cluster with its name, which
 // the mirror refuses to overwrite. It returns "" if a store cannot be read, because the mirror reports that.
 func (s *Service) MirrorConflict(ctx context.Context, c *spec.Cluster) (warning string) {

@@ -69,6 +69,10 @@ func (s *Service) configured(ctx context.Context, c *spec.Cluster, use func(regi
 	cfg := region.Config{Cluster: s.history(ctx, own, c.Name)}
 	cfg.Mirror.TempDir, cfg.Mirror.Retention = s.TempDir, mirror.DefaultRetention
 	cfg.Mirror.Extra = func(ctx context.Context) (map[string]string, error) { return s.heritage(ctx, c.Name) }
+	cfg.Protected = func(ctx context.Context) (bool, error) {
+		now, _, err := s.resource(ctx, c.Name)
+		return now.Protected(), err
+	}
 	if c.MirrorRetention != "" {
 		if cfg.Mirror.Retention.Log.For, err = autosnap.ParseRetention(c.MirrorRetention); err != nil {
 			return err

@@ -216,13 +216,15 @@ func (d *daemon) assign(ctx context.Context, o *observation) {
 		repeat("the mirror has stopped", unpairedPoll, func() error { return copier.Run(ctx) })
 	case want.warns:
 		copier := d.newCopier(want.version)
-		repeat("cannot report that the mirror has ended", unpairedPoll, func() error { return copier.ReportTaken(ctx) })
+		repeat("cannot report that the mirror has ended", unpairedPoll, func() error { return copier.ReportRival(ctx, mirror.ErrTaken) })
 	case want.applies:
 		applier := o.applier(d.cfg.Cluster)
 		repeat("cannot apply the primary region's settings", applyPoll, func() error { _, err := d.follow(ctx, applier); return err })
 	case want.sweeps:
 		sweep := pairing.Step{Op: pairing.Sweep, Points: o.Own.Points}
 		repeat("cannot remove late segments", sweepPoll, func() error { return round{Region: d.Region, observation: o}.step(ctx, sweep) })
+		copier := d.newCopier(generation(o.Own))
+		repeat("cannot check the old primary region for another cluster", unpairedPoll, func() error { return d.reportReplacement(ctx, o.Own, copier) })
 	}
 }
 

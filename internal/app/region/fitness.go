@@ -30,7 +30,7 @@ func (r *Region) checkPairing(ctx context.Context) error {
 
 // examineAsStandby checks this region as it is now against a report of its source.
 func (r *Region) examineAsStandby(ctx context.Context, own *pairing.Record, source *fitness.Report) (fitness.Findings, error) {
-	report, err := readReport(ctx, r.cfg.Cluster, own)
+	report, err := readReport(ctx, r.cfg, own)
 	if err == nil {
 		err = examineBucket(ctx, r.cfg.Cluster, report)
 	}
@@ -58,7 +58,7 @@ func (r *Region) switchoverFindings(ctx context.Context, own *pairing.Record) (f
 	if own.Role() == pairing.RoleStandby {
 		return r.examineAsStandby(ctx, own, theirs)
 	}
-	ours, err := readReport(ctx, r.cfg.Cluster, own)
+	ours, err := readReport(ctx, r.cfg, own)
 	return fitness.Check(ours, theirs, time.Now()), err
 }
 
@@ -107,7 +107,7 @@ func (d *daemon) vet(ctx context.Context, o *observation) error {
 
 // reportNow publishes the primary region's current settings, against which the standby is about to be checked.
 func (r *Region) reportNow(ctx context.Context, own *pairing.Record) error {
-	report, err := readReport(ctx, r.cfg.Cluster, own)
+	report, err := readReport(ctx, r.cfg, own)
 	if err != nil {
 		return err
 	}

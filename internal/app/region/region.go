@@ -48,6 +48,8 @@ type Config struct {
 	Other *s3segments.Store
 	// Mirror configures Run's copier, except for Source, To and Term.
 	Mirror mirror.Config
+	// Protected reads the cluster's deletion protection for the region's report. It is nil except in a control plane.
+	Protected func(context.Context) (bool, error)
 }
 
 // Region is one cluster in one region. Its methods may be called concurrently.

@@ -24,7 +24,8 @@ import (
 const keysLookedBack = 32
 
 // readReport describes the region from its etcd.
-func readReport(ctx context.Context, c *clusterlog.Cluster, own *pairing.Record) (*fitness.Report, error) {
+func readReport(ctx context.Context, cfg Config, own *pairing.Record) (*fitness.Report, error) {
+	c := cfg.Cluster
 	ctx, cancel := context.WithTimeout(ctx, readTimeout)
 	defer cancel()
 	topology, err := c.Fence.Topology(ctx)
@@ -37,6 +38,7 @@ func readReport(ctx context.Context, c *clusterlog.Cluster, own *pairing.Record)
 	}
 	members := topology.Members()
 	r := &fitness.Report{Region: own.Region, Record: own.Number, Time: time.Now().UTC(), Shards: make([]fitness.Shard, len(members))}
+	r.Protected = readProtection(ctx, cfg, own)
 	if topology != nil {
 		slots, err := c.Fence.Slots(ctx)
 		if err != nil {
@@ -48,6 +50,19 @@ func readReport(ctx context.Context, c *clusterlog.Cluster, own *pairing.Record)
 		r.Shards[i], err = readShardReport(ctx, c, members[i], nodes)
 		return err
 	})
+}
+
+// readProtection falls back to the daemon's last report. The result only adds a warning, so it fails no promotion.
+func readProtection(ctx context.Context, cfg Config, own *pairing.Record) *bool {
+	if cfg.Protected != nil {
+		if protected, err := cfg.Protected(ctx); err == nil {
+			return &protected
+		}
+	}
+	if last, _ := pairstore.PublishedReport(ctx, cfg.Cluster.Etcd, cfg.Cluster.Name, own, own.Region); last != nil {
+		return last.Protected
+	}
+	return nil
 }
 
 func unownedSlots(slots etcdfence.Slots, members []int) int {

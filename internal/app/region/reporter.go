@@ -38,7 +38,7 @@ func (p *reporter) step(ctx context.Context) error {
 	if err != nil || !own.HasStandby() {
 		return err
 	}
-	report, err := readReport(ctx, c, own)
+	report, err := readReport(ctx, p.cfg, own)
 	if err != nil {
 		return err
 	}
@@ -117,6 +117,9 @@ func (f *fetcher) step(ctx context.Context) error {
 	}
 	f.record, f.fetched = own.Number, time.Now()
 	report, err := f.other.Report(ctx, own.Peer)
+	if report == nil && err == nil && own.Role() == pairing.RoleStandby {
+		report, err = f.lastReportWithFate(ctx, own)
+	}
 	if report == nil {
 		return err
 	}

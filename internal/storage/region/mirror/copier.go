@@ -98,9 +98,9 @@ func (c *Copier) Once(ctx context.Context) error {
 	return inTurn(ctx, c.Flush, c.control.copy, c.snapshots.copy, c.dest.cleanUp)
 }
 
-// ReportTaken records in the source's etcd that the destination has become a cluster. It does not touch the destination.
-func (c *Copier) ReportTaken(ctx context.Context) error {
-	c.reporter.note("log", ErrTaken)
+// ReportRival records ErrTaken or ErrReplaced in the source's etcd. It does not touch the destination.
+func (c *Copier) ReportRival(ctx context.Context, rival error) error {
+	c.reporter.note("log", rival)
 	return c.reporter.publish(ctx)
 }
 

@@ -22,6 +22,9 @@ var (
 	ErrFenced = errors.New("the destination was recovered or has changed its role, and accepts nothing more from this mirror")
 	// ErrTaken reports a destination that has become a primary without deposing its source.
 	ErrTaken = errors.New("the destination was promoted or recovered, so both regions may accept writes; keep clients away from one of them")
+	// ErrReplaced reports a former primary region that has another cluster of this name, which no promotion deposes.
+	ErrReplaced = errors.New("the other region has an unrelated cluster with this name, so both regions may accept writes, and it will never rejoin; " +
+		"keep clients away from one of them, and delete that one")
 	// ErrOtherHistory reports a destination whose data is not a copy of this cluster.
 	ErrOtherHistory = errors.New("the destination holds another cluster's history; mirror to an empty prefix")
 

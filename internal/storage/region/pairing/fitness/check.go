@@ -25,6 +25,13 @@ func Check(source, standby *Report, now time.Time) (all Findings) {
 		return all
 	case source == nil:
 		all.unknown("the primary region has not reported, so its settings were not compared")
+	case source.Fate == Replaced:
+		all.add(Switchover, "the primary region now has an unrelated cluster with this name, which will never follow this one. "+
+			"After a promotion, both regions would accept writes: delete that cluster first, or delete this standby")
+	case source.Fate == Deleted:
+		all.warn("the cluster was deleted from the primary region's bucket. If it no longer runs there, promote this standby to continue with its data")
+	default:
+		all.checkProtection(source.Protected, standby.Protected)
 	}
 	for _, s := range standby.Shards {
 		from := source.shard(s.Number)
@@ -43,6 +50,18 @@ func Check(source, standby *Report, now time.Time) (all Findings) {
 		all.warn("%d slots have no owner in the standby; their keys are unavailable until the mirror has caught up", standby.UnownedSlots)
 	}
 	return all
+}
+
+// checkProtection finds deletion protection that a change of roles would remove from the primary, or has removed.
+func (all *Findings) checkProtection(source, standby *bool) {
+	const remedy = "set it there with `redoubt cluster update NAME --deletion-protection`"
+	switch {
+	case source == nil || standby == nil || *source == *standby:
+	case *source:
+		all.warn("the primary has deletion protection, but the standby does not, even after it takes over: %s", remedy)
+	default:
+		all.warn("the standby has deletion protection, but the primary does not: %s", remedy)
+	}
 }
 
 // checkDecryption finds a shard of which no node can read the newest data key. A running node outranks one that has exited.

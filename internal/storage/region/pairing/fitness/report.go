@@ -25,7 +25,20 @@ type Report struct {
 	Shards []Shard   `json:"shards"`
 	// UnownedSlots counts the slots that no shard serves. It is 0 during a move.
 	UnownedSlots int `json:"unowned_slots,omitempty"`
+	// Protected says whether the cluster has deletion protection. It is nil without a control plane, or with an older one.
+	Protected *bool `json:"protected,omitempty"`
+	// Fate is set only by a standby, in its copy of the source's last report.
+	Fate Fate `json:"fate,omitempty"`
 }
+
+// Fate is what has become of a region's cluster that is no longer in its bucket.
+type Fate string
+
+// The fates.
+const (
+	Deleted  Fate = "deleted"
+	Replaced Fate = "replaced" // by a cluster of the same name that is no part of the pair
+)
 
 // Shard is one shard in one region.
 type Shard struct {
