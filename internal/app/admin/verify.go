@@ -20,6 +20,8 @@ type LogProblem struct {
 	Problem string `json:"problem"`
 	// Unreadable is set if the store does not deliver the object, which may be temporary.
 	Unreadable bool `json:"unreadable,omitempty"`
+	// DataKey is set if the shard's data key is damaged, rather than its log.
+	DataKey bool `json:"data_key,omitempty"`
 }
 
 // LogReport is the result of VerifyLog.
@@ -49,7 +51,7 @@ func (s Shard) VerifyLog(ctx context.Context, progress func(entry, last uint64))
 		report: LogReport{Shard: s.Number, Findings: []LogProblem{}}, marks: map[uint64][]mark{},
 	}
 	if keys := s.cluster.Keys; keys.MasterKey() != "" {
-		v.keys = keys.Shard(s.Number).Reader()
+		v.useKeys(ctx, keys.Shard(s.Number))
 	}
 	err := v.verify(ctx)
 	return v.report, err
@@ -72,6 +74,16 @@ type verifier struct {
 	marks    map[uint64][]mark // by seq, until they are met
 	epoch    int64             // of the last entry
 	keys     *keyring.Reader   // nil: without a master key, checksums are all that can be checked
+}
+
+// useKeys makes the verifier decrypt entries, unless the data key is damaged: every segment would be blamed for that.
+// Other errors recur at the first encrypted entry.
+func (v *verifier) useKeys(ctx context.Context, ring *keyring.Ring) {
+	if err := ring.Refresh(ctx); errors.Is(err, wal.ErrCorrupt) {
+		v.report.Findings = append(v.report.Findings, LogProblem{Object: "data key", Problem: err.Error(), DataKey: true})
+		return
+	}
+	v.keys = ring.Reader()
 }
 
 func (v *verifier) find(object, format string, args ...any) {

@@ -1,12 +1,17 @@
 package admin
 
 import (
+	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
+	"github.com/redoubtdb/redoubt/internal/crypto/keyring"
+	"github.com/redoubtdb/redoubt/internal/crypto/masterkey"
+	"github.com/redoubtdb/redoubt/internal/storage/bucketkeys"
 	"github.com/redoubtdb/redoubt/internal/storage/clusterlog"
 	"github.com/redoubtdb/redoubt/internal/test/bubble"
 	"github.com/redoubtdb/redoubt/internal/test/sim/world"
@@ -87,6 +92,22 @@ func TestVerifyLogIgnoresASegmentOfTheDeposedCluster(t *testing.T) {
 			t.Fatal(err)
 		}
 		if report, err := shard.VerifyLog(t.Context(), nil); err != nil || !report.OK || report.Entries != 2 {
+			t.Errorf("%+v, %v", report, err)
+		}
+	})
+}
+
+func TestVerifyLogNamesADamagedDataKey(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		p, key := world.New(t, 1).Process("admin", "c"), bucketkeys.DataKey(0, 1)
+		master, err := masterkey.NewFile()
+		shard := Open(clusterlog.Open(p.Etcd, p.Store, keyring.New(master.Keys(), p.Store, "c"), "c", nil)).Shard(0)
+		err = errors.Join(err, shard.Fence.Initialize(t.Context(), etcdfence.Sealed{}), p.Store.Put(t.Context(), key, []byte("{"), s3segments.PutOptions{}))
+		if err != nil {
+			t.Fatal(err)
+		}
+		report, err := shard.VerifyLog(t.Context(), nil)
+		if found := report.Findings; err != nil || len(found) != 1 || !found[0].DataKey || !strings.Contains(found[0].Problem, key) {
 			t.Errorf("%+v, %v", report, err)
 		}
 	})

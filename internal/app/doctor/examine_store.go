@@ -107,7 +107,9 @@ func (e *examination) lookAtLog(ctx context.Context, shard int, sealed uint64, n
 	r, err := s.VerifyLog(ctx, func(entry, last uint64) { e.step("reading the log, entry %d of %d", entry, last) })
 	log.Walked, log.Entries = true, r.Entries
 	for _, f := range r.Findings {
-		if onlyHistory(scrubs.Shards[shard], f.Object) {
+		if f.DataKey {
+			log.DataKey = f.Problem
+		} else if onlyHistory(scrubs.Shards[shard], f.Object) {
 			log.OldDamage = true
 		} else if f.Unreadable {
 			log.Unreadable = append(log.Unreadable, f.Object+": "+f.Problem)

@@ -8,6 +8,9 @@ import (
 	"github.com/redoubtdb/redoubt/internal/telemetry/condition"
 )
 
+const dataKeyAdvice = "Move the damaged object out of the cluster's prefix. The primary then stores the key again, from etcd. " +
+	"After two minutes, run `redoubt verify --only storage`."
+
 // lastScrub is the last scrub of a shard or a mirror.
 type lastScrub struct {
 	scrub.Status
@@ -47,8 +50,7 @@ func (l lastScrub) check(s subject) {
 		case f.Critical && l.Mirror:
 			s.advise(condition.StorageDamaged, critical, text+"; a recovery from it would lose data", "Create a snapshot, which the mirror copies. Then run "+verify+".")
 		case f.Kind == damage.DataKey:
-			s.advise(condition.StorageDamaged, critical, text+"; a recovery from the bucket would fail",
-				"Move the damaged object out of the cluster's prefix. The primary then stores the key again, from etcd. After two minutes, run "+verify+".")
+			s.advise(condition.StorageDamaged, critical, text+"; a recovery from the bucket would fail", dataKeyAdvice)
 		case f.Critical:
 			s.advise(condition.StorageDamaged, critical, text+"; no node could restart",
 				"Do not restart nodes. Unless they or a mirror repair it within minutes, restore the object or run `redoubt snapshot create --from-node ADDRESS` with the primary's address. Then run "+verify+".")

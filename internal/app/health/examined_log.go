@@ -20,6 +20,8 @@ type Log struct {
 	OldDamage bool
 	// Unreadable are the objects that the store does not deliver, with the reason.
 	Unreadable []string
+	// DataKey says what is wrong with the object of the newest data key.
+	DataKey string
 }
 
 func (l Log) check(s subject) {
@@ -29,6 +31,9 @@ func (l Log) check(s subject) {
 	}
 	if l.Missing != "" {
 		s.advise(condition.LogIncomplete, critical, name+" is missing "+l.Missing, "Do not restart nodes until that is done, and stop whatever is deleting objects.")
+	}
+	if l.DataKey != "" {
+		s.advise(condition.StorageDamaged, critical, fmt.Sprintf("the data key of shard %d is damaged: %s", l.Shard, l.DataKey), dataKeyAdvice)
 	}
 	if len(l.Damage) > 0 {
 		s.advise(condition.StorageDamaged, critical, fmt.Sprintf("%s is damaged (finding 1 of %d): %s", name, len(l.Damage), l.Damage[0]),

@@ -133,6 +133,7 @@ var examinedCases = []struct {
 	{"critical HistoryMismatch shop", "log", "away", func(d *byHand) { d.log.Foreign = errAway }},
 	{"critical LogIncomplete shop", "log", "is missing", func(d *byHand) { d.log.Missing = "entry 1" }},
 	{"critical StorageDamaged shop", "log", "damaged", func(d *byHand) { d.log.Damage = []string{"x", "y"} }},
+	{"critical StorageDamaged shop", "log", "the data key of shard", func(d *byHand) { d.log.DataKey = "x" }},
 	{"unknown ReportMissing shop", "log", "log", func(d *byHand) { d.log.Err = errAway }},
 	{"warning BackupOld shop", "snapshots", "3 days old", func(d *byHand) { d.snapshot.Age = 3 * day }},
 	{"warning BackupOld shop", "snapshots", "no snapshot", func(d *byHand) { d.snapshot.Name, d.snapshot.Age = "", 3*day }},
