@@ -49,6 +49,9 @@ func (w *Worker) judgeFile(ctx context.Context, uri string, err error) error {
 	if api, ok := errors.AsType[smithy.APIError](err); errors.Is(err, s3segments.ErrNotFound) || ok && api.ErrorCode() == "NoSuchBucket" {
 		return &fileError{text: uri + " does not exist", missing: true}
 	}
+	if errors.Is(err, s3segments.ErrDamaged) && s3segments.Classify(err) == s3segments.FaultDamaged {
+		return &fileError{text: fmt.Sprintf("%s is damaged: %v", uri, err)}
+	}
 	answer, ok := errors.AsType[*smithyhttp.ResponseError](err)
 	if !ok || answer.Response == nil {
 		return err

@@ -7,6 +7,7 @@ import (
 	"net/http/httptest"
 	"net/http/httputil"
 	"net/url"
+	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -110,5 +111,27 @@ func TestPurgeKeepsTheDataOfAnUnreadableManifest(t *testing.T) {
 		if must(t, b.For(s).Remove(ctx, "shop", s.Name)); archived() != []int{4, 2, 1}[i] {
 			t.Errorf("%d files are left after removal %d", archived(), i)
 		}
+	}
+}
+
+func TestSnapshotOfADeletedClusterIsVerifiedAndCopied(t *testing.T) {
+	testenv.Extended(t)
+	t.Parallel()
+	b := newBench(t)
+	must(t, b.initialize("shop"))
+	moved, err := b.For(b.resource("final")).Purge(t.Context(), "shop", []string{"final"}, noProgress)
+	must(t, err)
+	b.says(0, "snapshot verify final --cluster shop", "final: ok")
+	b.says(3, "snapshot verify final --cluster hop", "not found")
+	b.says(0, "snapshot copy final --cluster shop --to-path-style --to-endpoint "+b.s3.Endpoint+" --to "+b.s3.URL("kept"), "Copied")
+
+	file := b.s3.ObjectPath("redoubt/_deleted/shop/snapshots/final/0000.rdb")
+	content, err := os.ReadFile(file)
+	must(t, err)
+	content[len(content)/2] ^= 1
+	must(t, os.WriteFile(file, content, 0o600))
+	b.says(3, "snapshot verify final --cluster shop", "damaged")
+	if err := b.initialize("shop", moved["final"]...); !errors.Is(err, reconcile.ErrPermanent) {
+		t.Errorf("a restore from the damaged file: %v", err)
 	}
 }

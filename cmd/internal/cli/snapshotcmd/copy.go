@@ -41,6 +41,9 @@ To restore the copy, use "redoubt snapshot import --from-cluster" with that buck
 	t := target.AddFlags(cmd)
 	t.NoEtcd = true
 	cmd.RunE = target.Run(t, func(cmd *cobra.Command, s *target.Session, args []string) (err error) {
+		if _, err := followRetained(cmd.Context(), s, args[0]); err != nil {
+			return err
+		}
 		if job.To, err = to.Open(cmd.Context(), s.Conn.Cluster, s.Log); err != nil {
 			return err
 		}

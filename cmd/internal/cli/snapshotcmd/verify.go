@@ -59,6 +59,12 @@ memory for a whole shard.
 			for _, sum := range all {
 				names = append(names, sum.Name)
 			}
+		} else if retained, err := followRetained(cmd.Context(), s, names[0]); err != nil {
+			return err
+		} else if retained && *replay {
+			return usage.Errorf(cmd, "the log of snapshot %s was deleted with its cluster: omit --replay", names[0])
+		} else if retained {
+			return verifyRetained(cmd.Context(), cmd.OutOrStdout(), s, names[0], *asJSON)
 		}
 		p := output.NewProgress(cmd.ErrOrStderr(), "verifying")
 		results, err := verifySnapshots(cmd.Context(), s, names, *replay, p)

@@ -1,0 +1,77 @@
+package snapshotcmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/output"
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/target"
+	"github.com/redoubtdb/redoubt/internal/crypto/keyring"
+	"github.com/redoubtdb/redoubt/internal/storage/bucketkeys"
+	"github.com/redoubtdb/redoubt/s3segments"
+	"github.com/redoubtdb/redoubt/snapshot"
+)
+
+// followRetained points a session's store at the folder to which a cluster's deletion has moved a snapshot, and
+// reports whether it did. A snapshot of the present cluster takes precedence.
+func followRetained(ctx context.Context, s *target.Session, name string) (bool, error) {
+	if _, err := s.Repo().Show(ctx, name); !errors.Is(err, snapshot.ErrNotFound) {
+		return false, nil // the command meets any error itself
+	}
+	found := findRetained(ctx, s, name)
+	if len(found) == 0 {
+		return false, nil
+	}
+	if len(found) > 1 {
+		return false, fmt.Errorf("several deleted clusters have left a snapshot %s: give one of these to --store: %s", name, strings.Join(found, ", "))
+	}
+	conn := s.Conn
+	conn.Store = found[0]
+	store, err := conn.OpenStore(ctx, s.Log, nil)
+	if err != nil {
+		return false, err
+	}
+	s.Store.Close()
+	s.Store, s.Keys = store, keyring.New(s.Master, store, conn.Cluster)
+	return true, nil
+}
+
+// findRetained returns the values of --store under which deleted clusters of the session's name have a snapshot.
+func findRetained(ctx context.Context, s *target.Session, name string) (stores []string) {
+	conn := s.Conn
+	conn.Cluster, conn.Store = "", strings.TrimRight(conn.Store, "/")+"/"+bucketkeys.DeletedFolder
+	deleted, err := conn.OpenStore(ctx, nil, nil)
+	if err != nil {
+		return nil
+	}
+	defer deleted.Close()
+	_ = deleted.List(ctx, "", func(o s3segments.ObjectInfo) error { // the credentials may be limited to the cluster's folder
+		if folder, ok := strings.CutSuffix("/"+o.Key, "/"+s.Conn.Cluster+"/"+bucketkeys.Manifest(name)); ok {
+			stores = append(stores, conn.Store+folder)
+		}
+		return nil
+	})
+	return stores
+}
+
+// verifyRetained compares only checksums, because the data keys that open the manifest's digests went with the cluster.
+func verifyRetained(ctx context.Context, w io.Writer, s *target.Session, name string, asJSON bool) error {
+	m, err := s.Repo().Show(ctx, name)
+	if err == nil {
+		err = snapshot.CheckFiles(ctx, s.Repo(), m)
+	}
+	if asJSON {
+		r := VerifyResult{Name: name, OK: err == nil}
+		if err != nil {
+			r.Error = err.Error()
+		}
+		return errors.Join(err, output.JSON(w, []VerifyResult{r}))
+	}
+	if err == nil {
+		_, err = fmt.Fprintf(w, "%s: ok, its files match the SHA-256 checksums in its manifest\n", name)
+	}
+	return err
+}
