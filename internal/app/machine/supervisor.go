@@ -172,6 +172,7 @@ func (s *supervisor) run(ctx context.Context) error {
 		s.repeat(ctx, tick, "cannot write the heartbeat to the bucket", c.heartbeat(s.meter.noteHeartbeat))
 	})
 	background.Go(func() { s.repeat(ctx, 2*tick, "cannot record the age of etcd's data", s.exchangeClocks) })
+	background.Go(func() { s.repeat(ctx, recordsEvery, "cannot check the installation's record", s.keepRecords) })
 	background.Go(func() { s.hints.run(ctx, s.state(), func() bool { return s.status.Load().Quorum }) })
 	background.Go(func() { s.repeat(ctx, 3*tick, "cannot update the clusters' engines", s.tendEngines) })
 	background.Go(func() { s.monitor(ctx) })
