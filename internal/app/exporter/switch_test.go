@@ -199,6 +199,7 @@ func TestShardedExport(t *testing.T) {
 		theirs[shard].follow(s.addr(shard))
 		ours[shard].do("INCR " + key)
 	}
+	s.awaitLevel(2)
 	s.says(2, "export --switch --to "+theirs[0].addr, "one --to for each")
 	s.says(1, "export --switch --to "+theirs[1].addr+" --to "+theirs[0].addr, "it follows shard 1")
 	contains(t, s.switchWith(patience, "REPLICAOF", func(nc net.Conn) { nc.Close() }, theirs...), "not confirmed")
