@@ -6,12 +6,15 @@ import (
 	"fmt"
 	"log/slog"
 	"slices"
+	"strings"
 	"sync/atomic"
 	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/redoubtdb/redoubt/control/fleet"
+	"github.com/redoubtdb/redoubt/control/store"
+	"github.com/redoubtdb/redoubt/control/wire"
 	"github.com/redoubtdb/redoubt/internal/app/machine/founding"
 	"github.com/redoubtdb/redoubt/internal/app/machine/member"
 	"github.com/redoubtdb/redoubt/internal/app/machine/peer"
@@ -21,14 +24,15 @@ import (
 // defragTimeout bounds a defragmentation.
 const defragTimeout = 5 * time.Minute
 
-// coordinator does the work on etcd that only one machine may do at a time. It talks only to the local member.
+// coordinator does the work on etcd that only one machine may do at a time. Apart from events, it talks only to the local member.
 type coordinator struct {
-	self  roster.Machine
-	local member.Local
-	peers peer.Client
-	hints *hintCache
-	log   *slog.Logger
-	newer *atomic.Pointer[roster.View] // see supervisor
+	self   roster.Machine
+	local  member.Local
+	peers  peer.Client
+	hints  *hintCache
+	events *store.Events
+	log    *slog.Logger
+	newer  *atomic.Pointer[roster.View] // see supervisor
 }
 
 func leads(ctx context.Context, local member.Local) bool {
@@ -94,7 +98,20 @@ func (c coordinator) changeMembers(ctx context.Context) error {
 		return fmt.Errorf("%s %s: %w", step.Action, step.Machine.Name, err)
 	}
 	c.log.Info("changed the membership", "action", step.Action, "server", step.Machine.Name)
+	if old := step.Machine; step.Action == roster.RemoveMember && s.Role(old) == roster.Voter && s.Healthy(old) {
+		c.announce(ctx, old, wire.Normal, "VoteMoved", describeVoteMove(s.View, old))
+	}
 	return nil
+}
+
+func describeVoteMove(before roster.View, old roster.Machine) string {
+	var voters []string
+	for _, m := range before.With(roster.Voter) {
+		if m.ID != old.ID {
+			voters = append(voters, m.Name+" in "+m.AZ)
+		}
+	}
+	return fmt.Sprintf("moved the vote of %s out of zone %s; the voters are now %s", old.Name, old.AZ, strings.Join(voters, ", "))
 }
 
 // forget has a machine's nodes replaced, and revokes its access.

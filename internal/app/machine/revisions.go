@@ -55,6 +55,7 @@ func (s *supervisor) startSums() home.StartSums {
 
 func (s *supervisor) describeRevision() *roster.Settings {
 	d := &roster.Settings{Revision: s.secrets.Revision, Restart: s.startSums() != s.revision.started, NodesSince: s.state().Nodes.Since}
+	d.AutomaticMoves = s.secrets.AutomaticMoves()
 	switch {
 	case d.Restart, s.revision.staleNodes.Load():
 		d.Pending = "changed settings need restarts: run `redoubt server apply`"

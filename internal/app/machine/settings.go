@@ -26,10 +26,11 @@ import (
 const clusterTimeout = time.Hour
 
 // Set changes shared settings, by home.SettingNames, and the access key unless that is nil. It then calls Apply.
-// A new access key alone needs no quorum.
+// A new access key and home.MovesSetting need no quorum.
 func (in *Installation) Set(ctx context.Context, settings map[string]string, key *home.AccessKey) (down []string, _ error) {
 	check, dropsKey := anySurvey, key != nil && key.ID == ""
-	if len(settings) > 0 || dropsKey {
+	restarts := func(name string) bool { return name != home.MovesSetting }
+	if dropsKey || slices.ContainsFunc(slices.Collect(maps.Keys(settings)), restarts) {
 		check = mayRestart
 	}
 	s, was, err := in.distribute(ctx, check)

@@ -212,7 +212,8 @@ func (s *supervisor) repeat(ctx context.Context, every time.Duration, failure st
 func (s *supervisor) state() home.State { return *s.saved.Load() }
 
 func (s *supervisor) coordinator() coordinator {
-	return coordinator{self: s.self, local: s.local, peers: s.peers, hints: s.hints, log: s.log, newer: &s.newer}
+	events := store.Attach(s.etcd, store.Options{}).Events
+	return coordinator{self: s.self, local: s.local, peers: s.peers, hints: s.hints, events: events, log: s.log, newer: &s.newer}
 }
 
 // update changes the state, on disk first.

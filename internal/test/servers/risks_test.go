@@ -51,6 +51,7 @@ func TestHealthShowsSilentRisks(t *testing.T) {
 	s.shows(s.a.liveHealth, "VotersShareZone : the voters a and c are in zone z1")
 	s.c = newMachine(t, "d", program)
 	s.c.Start(append(s.a.JoinArgs(), "--az", "z3")...).AwaitReady()
+	s.a.AwaitServers("Redundant", "c worker ready", "d voter ready")
 	s.a.says(0, "server remove c")
 	s.a.createShop("--num-replicas-per-shard", "1", "--node-memory", "256MiB")
 	s.shows(s.a.liveHealth)

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -24,6 +25,7 @@ type listing struct {
 	Summary   string         `json:"summary"`
 	Rollout   string         `json:"rollout,omitempty"`
 	Pending   string         `json:"pending,omitempty"`
+	MovesOff  bool           `json:"automatic_moves_off,omitempty"`
 }
 
 type listedServer struct {
@@ -36,6 +38,7 @@ type listedServer struct {
 	Version      string        `json:"version"`
 	Certificates time.Time     `json:"certificates_expire,omitzero"`
 	Health       wire.Severity `json:"health"`
+	hasZone      bool
 	conditions   []wire.Condition
 }
 
@@ -48,8 +51,10 @@ func list(s roster.Survey, quorum bool) (l listing) {
 		l.Rollout = cmp.Or(l.Rollout, report.Rollout)
 		l.Servers = append(l.Servers, listedServer{
 			Name: m.Name, Address: m.Address, AZ: m.AZ, Role: s.Role(m), Status: status, Problem: report.Problem, Version: report.Version, Certificates: report.Certificates,
+			hasZone: m.HasZone(),
 		})
 	}
+	l.MovesOff = s.MovesAreOff()
 	if !quorum {
 		l.Summary = "No quorum: " + machine.NoQuorumAdvice + "."
 		return l
@@ -61,16 +66,26 @@ func list(s roster.Survey, quorum bool) (l listing) {
 }
 
 func (l listing) print(w io.Writer) error {
-	rows, problems := [][]string{{"NAME", "ADDRESS", "ROLE", "STATUS", "VERSION", "CERTIFICATES", "HEALTH"}}, ""
+	rows, problems := [][]string{{"NAME", "ADDRESS", "ROLE", "STATUS", "VERSION", "CERTIFICATES", "ZONE", "HEALTH"}}, ""
+	var withoutZone []string
 	for _, s := range l.Servers {
-		certificates := "-"
+		certificates, zone := "-", s.AZ
+		if !s.hasZone {
+			zone, withoutZone = "-", append(withoutZone, s.Name)
+		}
 		if !s.Certificates.IsZero() {
 			certificates = "until " + s.Certificates.Format(time.DateOnly)
 		}
-		rows = append(rows, []string{s.Name, s.Address, string(s.Role), s.Status, cmp.Or(s.Version, "-"), certificates, describe.Health(s.Health, s.conditions)})
+		rows = append(rows, []string{s.Name, s.Address, string(s.Role), s.Status, cmp.Or(s.Version, "-"), certificates, zone, describe.Health(s.Health, s.conditions)})
 		if s.Problem != "" {
 			problems += s.Name + ": " + s.Problem + "\n"
 		}
+	}
+	if len(withoutZone) > 0 {
+		problems += "No --az was given for " + strings.Join(withoutZone, ", ") + ". Such a server counts as a zone of its own.\n"
+	}
+	if l.MovesOff {
+		problems += "Automatic moves are off.\n"
 	}
 	if l.Pending != "" {
 		problems += "Unfinished: " + l.Pending + ".\n"

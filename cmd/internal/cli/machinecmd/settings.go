@@ -13,6 +13,7 @@ import (
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/usage"
 	"github.com/redoubtdb/redoubt/internal/app/machine"
 	"github.com/redoubtdb/redoubt/internal/app/machine/home"
+	"github.com/redoubtdb/redoubt/internal/app/machine/roster"
 	"github.com/redoubtdb/redoubt/internal/base/textfile"
 )
 
@@ -23,18 +24,23 @@ func newSet() *cobra.Command {
 values. From then on, they override each machine's own flags and environment. An empty
 value restores the default.
 
-New access keys reach running nodes at once, even while etcd has no quorum. For other
-changes, the command restarts the servers and then the clusters, one at a time.`,
+New access keys and --automatic-moves take effect at once, even while etcd has no
+quorum. For other changes, the command restarts the servers and then the clusters,
+one at a time.`,
 		Example: "  redoubt server set --access-keys new-keys.env\n  redoubt server set --endpoint-address db.example.com",
 	}
 	var o options
 	set := cmd.Flags()
 	keys := set.String("access-keys", "", "file with AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or none to let each machine use its own credentials")
 	set.StringVar(&o.Shared.EndpointAddress, "endpoint-address", "", "DNS name, floating IP or load balancer in front of all servers")
+	moves := set.String(home.MovesSetting, "", "on or off: whether servers move roles to better machines by themselves (initially on)")
 	flags.AddSettings(set, o.conn.Fields(), "store-endpoint", "store-path-style", "store-ca", "store-encryption", "store-kms-key", "region")
 	return onInstallation(cmd, func(ctx context.Context, in *machine.Installation, _ []string) error {
 		if !set.Changed("store-encryption") {
 			o.conn.Encryption = in.State.Shared.StoreEncryption
+		}
+		if *moves != "" && *moves != roster.MovesOn && *moves != roster.MovesOff {
+			return usage.Errorf(cmd, "--automatic-moves must be on or off, not %q", *moves)
 		}
 		key, err := readAccessKey(*keys)
 		if err = cmp.Or(err, o.conn.Check(cmd), o.check()); err != nil {

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/redoubtdb/redoubt/internal/app/machine/roster"
 	"github.com/redoubtdb/redoubt/internal/crypto/masterkey"
 )
 
@@ -36,8 +37,14 @@ type Amendments struct {
 	HeldKeys []string `json:"held_keys,omitempty"`
 }
 
-// SettingNames are the flags of `redoubt server` that a revision can set.
-var SettingNames = []string{"endpoint-address", "store-endpoint", "store-path-style", "store-ca", "store-encryption", "store-kms-key", "region"}
+// SettingNames are the flags of `redoubt server set` that a revision can set.
+var SettingNames = []string{"endpoint-address", "store-endpoint", "store-path-style", "store-ca", "store-encryption", "store-kms-key", "region", MovesSetting}
+
+// MovesSetting is the only setting that is no part of Shared, and needs no restart.
+const MovesSetting = "automatic-moves"
+
+// AutomaticMoves returns roster.MovesOn or roster.MovesOff.
+func (a Amendments) AutomaticMoves() string { return cmp.Or(a.Settings[MovesSetting], roster.MovesOn) }
 
 // Amend returns a machine's shared settings with those of the revision.
 func (a Amendments) Amend(s Shared) Shared {

@@ -41,10 +41,7 @@ func Plan(s Survey) Step {
 	}
 	voters, learners := s.With(Voter), s.With(Learner)
 	if len(voters) >= Voters {
-		if len(learners) > 0 {
-			return Step{RemoveMember, learners[0]}
-		}
-		return Step{}
+		return s.spanZones()
 	}
 	// Two voters fail twice as often as one, so promotion starts only when it can reach three.
 	if ready := filter(learners, s.Healthy); len(filter(voters, s.Healthy)) == len(voters) && len(voters)+len(ready) >= Voters {
@@ -64,15 +61,6 @@ func Plan(s Survey) Step {
 		return Step{AddLearner, preferNewZone(candidates, slices.Concat(voters, learners))}
 	}
 	return Step{}
-}
-
-func preferNewZone(candidates, members []Machine) Machine {
-	for _, c := range candidates {
-		if !slices.ContainsFunc(members, func(m Machine) bool { return m.AZ == c.AZ }) {
-			return c
-		}
-	}
-	return candidates[0]
 }
 
 // Duty is what a machine does about its own etcd member.

@@ -9,7 +9,8 @@ import (
 )
 
 // survey parses machines such as "a:voter b:learner,down c". The options are the role, down, sick (its member does not
-// serve), new (its member has never run), lost, removing, left, old (of an earlier generation) and zone-a.
+// serve), new (its member has never run), lost, removing, left, old (of an earlier generation), zone-a, waiting, newer
+// (its version), released (a version without automatic moves), off (those moves) and pending (a change of settings).
 func survey(text string) Survey {
 	s := Survey{View: View{Generation: 2}, Statuses: map[string]Status{}}
 	for i, field := range strings.Fields(text) {
@@ -24,6 +25,19 @@ func survey(text string) Survey {
 			} else if !is("sick") && !is("new") {
 				status.Serving = id
 			}
+		}
+		status.Settings = &Settings{AutomaticMoves: MovesOn}
+		switch {
+		case is("waiting"):
+			status.Problem = "starting"
+		case is("newer"):
+			status.Version = "v1.2.0"
+		case is("released"):
+			status.Settings.AutomaticMoves = ""
+		case is("off"):
+			status.Settings.AutomaticMoves = MovesOff
+		case is("pending"):
+			status.Settings.Pending = "a rotation"
 		}
 		if is("zone-a") {
 			m.AZ = "a"

@@ -9,6 +9,24 @@ type Settings struct {
 	// NodesSince is when the settings of its nodes last changed, on its clock. Earlier nodes need a restart.
 	NodesSince time.Time `json:"nodes_since"`
 	Pending    string    `json:"pending,omitempty"` // what the operator has yet to do
+	// AutomaticMoves is MovesOn or MovesOff. It is empty from versions that make none.
+	AutomaticMoves string `json:"automatic_moves,omitempty"`
+}
+
+// The values of the setting that covers every automatic move of a role between running machines.
+const (
+	MovesOn  = "on"
+	MovesOff = "off"
+)
+
+// MovesAreOff reports whether any machine has automatic moves turned off.
+func (s Survey) MovesAreOff() bool {
+	for _, status := range s.Statuses {
+		if status.Settings != nil && status.Settings.AutomaticMoves == MovesOff {
+			return true
+		}
+	}
+	return false
 }
 
 // NewestSettings returns the highest revision that a machine has reported, and one that has it.

@@ -1,0 +1,22 @@
+package machine
+
+import (
+	"context"
+	"time"
+
+	"github.com/redoubtdb/redoubt/control/wire"
+	"github.com/redoubtdb/redoubt/internal/app/machine/roster"
+)
+
+// eventTimeout lets an event outwait the election or the slow member that it is about.
+const eventTimeout = 30 * time.Second
+
+// announce records an automatic move away from a machine, in the log and as an event of its host.
+func (c coordinator) announce(ctx context.Context, from roster.Machine, kind wire.EventType, reason, message string) {
+	c.log.Info(message, "event", reason)
+	if err := retry(ctx, eventTimeout, nil, func(ctx context.Context) error {
+		return c.events.Add(ctx, wire.Event{Resource: "hosts/" + from.Name, Type: kind, Reason: reason, Message: message})
+	}); err != nil {
+		c.log.Warn("cannot record an event", "event", reason, "err", err)
+	}
+}
