@@ -18,6 +18,7 @@ import (
 	"github.com/redoubtdb/redoubt/internal/app/machine/founding"
 	"github.com/redoubtdb/redoubt/internal/app/machine/member"
 	"github.com/redoubtdb/redoubt/internal/app/machine/peer"
+	"github.com/redoubtdb/redoubt/internal/app/machine/rolemove"
 	"github.com/redoubtdb/redoubt/internal/app/machine/roster"
 )
 
@@ -33,6 +34,8 @@ type coordinator struct {
 	events *store.Events
 	log    *slog.Logger
 	newer  *atomic.Pointer[roster.View] // see supervisor
+
+	fitness func() rolemove.Report // of this machine
 }
 
 func leads(ctx context.Context, local member.Local) bool {
@@ -120,23 +123,6 @@ func forget(ctx context.Context, etcd *clientv3.Client, m roster.Machine) error 
 		return err
 	}
 	return roster.FinishRemoval(ctx, etcd, m)
-}
-
-// resign passes etcd's leadership to a healthy voter, if this machine has it and there is one.
-func (c coordinator) resign(ctx context.Context) error {
-	if !leads(ctx, c.local) {
-		return nil
-	}
-	s, err := c.survey(ctx)
-	for _, m := range s.With(roster.Voter) {
-		if next, _ := s.MemberOf(m); m.ID != c.self.ID && s.Healthy(m) {
-			ctx, cancel := context.WithTimeout(ctx, etcdTimeout)
-			defer cancel()
-			_, err := c.local.MoveLeader(ctx, next.ID)
-			return err
-		}
-	}
-	return err
 }
 
 // spaceReclaimer returns a task that defragments the local member when that is due, and lets a full etcd accept

@@ -9,6 +9,7 @@ import (
 	"github.com/redoubtdb/redoubt/control/spec"
 	"github.com/redoubtdb/redoubt/internal/app/machine/member"
 	"github.com/redoubtdb/redoubt/internal/app/machine/peer"
+	"github.com/redoubtdb/redoubt/internal/app/machine/rolemove"
 	"github.com/redoubtdb/redoubt/internal/app/machine/roster"
 	"github.com/redoubtdb/redoubt/internal/telemetry/audit"
 	"github.com/redoubtdb/redoubt/node"
@@ -28,6 +29,7 @@ func (s *supervisor) listen() (stop func(), err error) {
 		return status, nil
 	})
 	s.meter.handle(server, s.dir)
+	peer.Fitness.Handle(server, func(context.Context, peer.None) (rolemove.Report, error) { return s.fitness(), nil })
 	peer.OldDisks.Handle(server, s.oldDisks)
 	peer.Restart.Handle(server, func(ctx context.Context, _ peer.None) (peer.None, error) {
 		if err := command(ctx, s.cfg.Program, []string{"server", "ls", "--help"}).Run(); err != nil {

@@ -89,7 +89,7 @@ func (s *supervisor) shutDown(ctx context.Context, cause error) (err error) {
 	defer s.mu.Unlock()
 	s.stopped = true
 	last := s.status.Load()
-	s.publish(roster.Status{HasData: last.HasData}, errors.New("stopping"))
+	s.publish(roster.Status{HasData: last.HasData}, errors.New(stoppingProblem))
 	removed, restart := errors.Is(cause, ErrRemoved), errors.Is(cause, ErrRestart)
 	if last.Quorum && !removed {
 		// etcd's leader moves first, because primaries follow it.

@@ -41,6 +41,8 @@ const (
 	etcdProcess    = "etcd"
 	controlProcess = "control"
 
+	stoppingProblem = "stopping" // the problem of a machine that shuts down
+
 	noBucketAdvice = "cannot read the bucket (the service takes credentials from /etc/redoubt/env, and any proxy too)"
 )
 
@@ -95,6 +97,7 @@ type supervisor struct {
 
 	vetted   atomic.Bool // see vet
 	meter    meter
+	moves    moveHistory
 	revision revisionState
 
 	mu       sync.Mutex // held during a check; guards what follows, and saving the state
@@ -175,6 +178,7 @@ func (s *supervisor) run(ctx context.Context) error {
 	background.Go(func() { s.repeat(ctx, recordsEvery, "cannot check the installation's record", s.keepRecords) })
 	background.Go(func() { s.hints.run(ctx, s.state(), func() bool { return s.status.Load().Quorum }) })
 	background.Go(func() { s.repeat(ctx, 3*tick, "cannot update the clusters' engines", s.tendEngines) })
+	background.Go(func() { c.watchLeadership(ctx, func() roster.View { return s.state().View }, &s.moves) })
 	background.Go(func() { s.monitor(ctx) })
 	background.Go(func() { s.finishRestart(ctx) })
 	background.Go(func() { s.followRevisions(ctx) })
@@ -213,7 +217,7 @@ func (s *supervisor) state() home.State { return *s.saved.Load() }
 
 func (s *supervisor) coordinator() coordinator {
 	events := store.Attach(s.etcd, store.Options{}).Events
-	return coordinator{self: s.self, local: s.local, peers: s.peers, hints: s.hints, events: events, log: s.log, newer: &s.newer}
+	return coordinator{self: s.self, local: s.local, peers: s.peers, hints: s.hints, events: events, log: s.log, newer: &s.newer, fitness: s.fitness}
 }
 
 // update changes the state, on disk first.

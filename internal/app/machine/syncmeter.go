@@ -12,6 +12,7 @@ import (
 type syncMeter struct {
 	seconds, calls float64 // since the member's start
 	syncs          health.Syncs
+	measured       time.Time // when the last of them was added
 }
 
 // observe takes the member's next page of metrics, which is empty if it does not run.
@@ -23,6 +24,7 @@ func (m *syncMeter) observe(page string) health.Syncs {
 		m.syncs = nil
 	case calls > m.calls:
 		m.syncs = m.syncs.With(time.Duration((seconds - m.seconds) / (calls - m.calls) * float64(time.Second)))
+		m.measured = time.Now()
 	}
 	m.seconds, m.calls = seconds, calls
 	return m.syncs

@@ -18,6 +18,7 @@ import (
 	"github.com/redoubtdb/redoubt/internal/app/machine/home"
 	"github.com/redoubtdb/redoubt/internal/app/machine/member"
 	"github.com/redoubtdb/redoubt/internal/app/machine/peer"
+	"github.com/redoubtdb/redoubt/internal/app/machine/rolemove"
 	"github.com/redoubtdb/redoubt/internal/base/backoff"
 	"github.com/redoubtdb/redoubt/internal/base/diskspace"
 	"github.com/redoubtdb/redoubt/internal/telemetry/certexpiry"
@@ -38,6 +39,7 @@ type meter struct {
 	mu       sync.Mutex
 	last     health.Vitals
 	measured time.Time
+	synced   time.Time // of the latest of last.Syncs
 	refused  time.Time // since when heartbeats have failed
 
 	bucketClock bucketClock
@@ -91,8 +93,16 @@ func (m *meter) watchChildren(ctx context.Context, dir home.Dir) {
 		}
 		m.mu.Lock()
 		m.last.Syncs, m.last.EtcdHasLeader, m.last.Snapshots = disk.observe(page), metricValue(page, "etcd_server_has_leader") == 1, running
+		m.synced = disk.measured
 		m.mu.Unlock()
 	}
+}
+
+// fitness returns the measurements that automatic moves depend on.
+func (m *meter) fitness() rolemove.Report {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return rolemove.Report{EtcdHasLeader: m.last.EtcdHasLeader, Syncs: m.last.Syncs, SyncsAge: time.Since(m.synced)}
 }
 
 // noteHeartbeat takes the result of writing a heartbeat.

@@ -85,9 +85,10 @@ var riskRows = []Row{
 			"`redoubt doctor` also reports a member whose 99th percentile exceeds %s during its check.",
 			SlowSyncRounds, Span(SlowSync), SlowSyncFactor, Span(VerySlowSync), VerySlowSyncRounds, Span(ReviewedFsync))}},
 		Impact: "If the member is etcd's leader, writes to all clusters are slow, and primaries may lose their leases. A slow follower matters once another voter fails.",
-		Advice: "Stop other programs that use the disk of {machine}, or give it a faster one. If writes are slow and another voter is faster, `redoubt server restart {machine}` hands etcd's leadership over.",
+		Advice: "Stop other programs that use the disk of {machine}, or give it a faster one. etcd's leadership normally moves to a faster voter automatically. If writes stay slow, `redoubt server restart {machine}` hands it over.",
 		Steps: []string{
-			"If writes are slow and the other voters are healthy, run `redoubt server restart {machine}`. The server first hands over etcd's leadership and its primaries.",
+			"Run `redoubt event ls --resource hosts/{machine}`. The event `EtcdLeaderMoved` shows that the server has [handed etcd's leadership over](automatic-moves.md#etcds-leader-has-a-slow-disk).",
+			"If writes are still slow and the other voters are healthy, run `redoubt server restart {machine}`. The server first hands over etcd's leadership and its primaries.",
 			"On {machine}, look for other programs that write to the disk, and run `journalctl -k` to look for I/O errors. For a cloud volume, check its IOPS limit and its burst credits.",
 			"If the disk stays slow, [replace the machine](install.md#replace-a-machine) with one that has an SSD for etcd alone.",
 		},

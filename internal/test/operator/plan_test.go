@@ -39,6 +39,7 @@ var actions = map[string]action{
 	"old-disk":    {restoreOldDisk, nil},
 	"first-disk":  {restoreFirstDisk, nil},
 	"full-disk":   {fillDisk, nil},
+	"slow-disk":   {slowLeaderDisk, nil},
 	"lose-bucket": {loseBucket, nil},
 	"new-address": {changeAddresses, nil},
 

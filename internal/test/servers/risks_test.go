@@ -3,7 +3,6 @@ package servers
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
@@ -238,20 +237,11 @@ func (s *riskSite) wrongClock(program string) {
 }
 
 func (s *riskSite) slowDisk() {
-	var leader *machine
-	testenv.Eventually(s.t, patience, "etcd's leader", func(ctx context.Context) error {
-		for _, leader = range []*machine{s.a, s.b, s.c} {
-			if page, _ := member.MetricsPage(ctx, leader.Dir); strings.Contains(page, "\netcd_server_is_leader 1") {
-				return nil
-			}
-		}
-		return errors.New("there is none")
-	})
-	delay := testenv.Start(s.t, testenv.Command{Name: "strace", Path: "strace", Args: strings.Fields(
-		fmt.Sprint("-f -o /dev/null -e trace=fsync,fdatasync -e inject=fsync,fdatasync:delay_enter=300ms -p ", leader.pidOf("etcd")))})
+	leader := etcdLeader(s.t, s.a, s.b, s.c)
+	repair := leader.SlowSyncs(300 * time.Millisecond)
 	s.shows(s.b.liveHealth, "DiskSlow "+leader.Name)
 	s.shows(s.b.apiHealth, "DiskSlow "+leader.Name)
-	delay.Terminate(patience)
+	repair()
 	s.shows(s.b.liveHealth)
 }
 

@@ -63,6 +63,12 @@ func (l Local) Health(ctx context.Context) (Health, error) {
 	}, nil
 }
 
+// IsLeader reports whether the member says that it leads. It does not ask the quorum.
+func (l Local) IsLeader(ctx context.Context) bool {
+	s, err := l.maintenance().Status(ctx, &pb.StatusRequest{})
+	return err == nil && s.Leader == s.Header.MemberId
+}
+
 // Fragmented reports whether a defragmentation is worth its pause, which grows with the space in use. etcd reuses
 // free pages, so they matter only because the quota counts them.
 func (h Health) Fragmented() bool {

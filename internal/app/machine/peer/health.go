@@ -4,12 +4,14 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/internal/app/health"
+	"github.com/redoubtdb/redoubt/internal/app/machine/rolemove"
 )
 
 // The routes of health checks.
 const (
-	Vitals      Route[None, *health.Vitals] = "/v1/vitals" // nil before the first measurement
-	EtcdMetrics Route[None, Metrics]        = "/v1/etcd-metrics"
+	Vitals      Route[None, *health.Vitals]  = "/v1/vitals" // nil before the first measurement
+	EtcdMetrics Route[None, Metrics]         = "/v1/etcd-metrics"
+	Fitness     Route[None, rolemove.Report] = "/v1/fitness"
 )
 
 // Metrics are those of a machine's etcd member.

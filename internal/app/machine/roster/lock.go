@@ -43,3 +43,9 @@ func Lock(ctx context.Context, etcd *clientv3.Client, purpose string) (unlock fu
 	}
 	return unlock, nil
 }
+
+// Locked reports whether the lock is held, as far as the answering member knows. It does not ask the quorum.
+func Locked(ctx context.Context, etcd clientv3.KV) (bool, error) {
+	r, err := etcd.Get(ctx, lockKey, clientv3.WithSerializable())
+	return err == nil && len(r.Kvs) > 0, err
+}

@@ -68,9 +68,9 @@ func countZones(all []Machine) int {
 	return len(zones)
 }
 
-// Five machines are in three zones in every possible way. Each crashes before each step, and returns later.
+// Five machines are in three zones in every possible way, with the last in zone x. Each crashes before each step, and returns later.
 func TestVotesMoveThroughACrashAtEachStep(t *testing.T) {
-	const layouts, machines, steps = 3 * 3 * 3 * 3 * 3, 5, 6
+	const layouts, machines, steps = 3 * 3 * 3 * 3, 5, 6
 	for i := range layouts * machines * steps {
 		s := survey("a:voter b:voter c:voter d e")
 		for j, layout := 0, i%layouts; j < machines; j, layout = j+1, layout/3 {

@@ -1,0 +1,32 @@
+package rolemove
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/redoubtdb/redoubt/internal/telemetry/condition"
+)
+
+// EtcdLeader is the leadership of etcd. Its comparison is [SlowerDisk]. Two faster voters are also what makes a move
+// useful: they are a quorum, which commits without the slow disk.
+const EtcdLeader Role = "etcd-leader"
+
+// maxSyncsAge is a little more than the time between two measurements.
+const maxSyncsAge = 4 * time.Second
+
+// SlowDisk reports whether the machine's disk is slow enough to be worth a comparison.
+func (r Report) SlowDisk() bool {
+	return r.Syncs.Sustained(condition.SlowSyncRounds) >= condition.SlowSync
+}
+
+// SlowerDisk is the Comparison of two etcd members' disks, with the thresholds of the condition DiskSlow.
+func SlowerDisk(machine, other Report) string {
+	const rounds = condition.SlowSyncRounds
+	// A member whose disk hangs, or that is cut off, finishes no fsync, and so keeps its last good measurements.
+	works := other.EtcdHasLeader && other.SyncsAge <= maxSyncsAge && len(other.Syncs) >= rounds
+	if !works || !machine.Syncs.SlowerThan(other.Syncs, rounds) {
+		return ""
+	}
+	return fmt.Sprintf("an fsync takes %v on %s, compared with %v on %s",
+		machine.Syncs.Sustained(rounds).Round(time.Millisecond), machine.Machine, other.Syncs.Sustained(1).Round(100*time.Microsecond), other.Machine)
+}
