@@ -13,7 +13,7 @@ import (
 func slowLeaderDisk(w *world) {
 	m := w.awaitEtcdLeader(w.east.machines)
 	w.awaitWrites(100)
-	defer m.SlowSyncs(300 * time.Millisecond)()
+	repair := m.SlowSyncs(300 * time.Millisecond)
 	began := time.Now()
 	next := w.awaitEtcdLeader(m.others())
 	w.t.Logf("  %s leads etcd instead of %s after %.1f s", next.Name, m.Name, time.Since(began).Seconds())
@@ -22,6 +22,8 @@ func slowLeaderDisk(w *world) {
 	w.awaitConditions(next, "DiskSlow "+m.Name)
 	// There is no event if an election came first.
 	w.t.Log(w.plainly(next, "event ls --resource hosts/%s", m.Name))
+	repair()
+	w.plainly(next, "server restart %s", m.Name) // it forgets its move, which would delay that of a later step
 }
 
 func (w *world) awaitEtcdLeader(among []*machine) (leader *machine) {
