@@ -28,5 +28,5 @@ func SlowerDisk(machine, other Report) string {
 		return ""
 	}
 	return fmt.Sprintf("an fsync takes %v on %s, compared with %v on %s",
-		machine.Syncs.Sustained(rounds).Round(time.Millisecond), machine.Machine, other.Syncs.Sustained(1).Round(100*time.Microsecond), other.Machine)
+		machine.Syncs.Sustained(rounds).Round(time.Millisecond), machine.Machine, other.Syncs.Sustained(1).Round(time.Microsecond), other.Machine)
 }
