@@ -175,8 +175,7 @@ func (d *decider) initialize() (usable []int) {
 func (d *decider) job(a StartJob) Job {
 	j := d.in.Jobs[a.Key]
 	wait := j.RetryAt.Sub(d.in.Now)
-	switch {
-	case j.Err != "" && (j.Permanent || wait > 0):
+	if j.Err != "" { // also during the next attempt, which in an outage takes longer than the pause before it
 		d.block("%s: %s", a, j.Err)
 	}
 	switch {

@@ -32,7 +32,8 @@ func (d *decider) decision() Decision {
 		}
 	case d.failed != "" && c.Status.ObservedVersion == 0:
 		d.status.Status = spec.CreateFailed
-		d.blocked = append([]string{d.failed}, d.blocked...)
+		others := slices.DeleteFunc(d.blocked, func(why string) bool { return strings.HasSuffix(why, d.failed) })
+		d.blocked = append([]string{d.failed}, others...)
 	case c.Status.ObservedVersion == 0:
 		d.status.Status = spec.Creating
 	case c.Status.ObservedVersion == c.Version:
