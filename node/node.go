@@ -364,6 +364,7 @@ func (n *Node) caughtUp(tail uint64) {
 		if !n.region.Mode().Standby() {
 			n.opened.Store(n.engine.Position().Epoch)
 		}
+		n.engine.Publish() // so that the registration with the new role has the size of the loaded data
 		n.engine.Ready()
 		n.leader.Wake()
 		n.load.started.Store(0)
