@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/internal/telemetry/insight"
-	"github.com/redoubtdb/redoubt/node/internal/engine"
 	"github.com/redoubtdb/redoubt/node/internal/ops/insights"
 )
 
@@ -25,7 +24,7 @@ func (n *Node) newInsights() *insights.Collector {
 		Traffic: func() (in, out uint64) { return n.server.Stats.NetInput.Load(), n.server.Stats.NetOutput.Load() },
 		Clients: func() int { return n.server.Clients() },
 		Admission: func(patience time.Duration) (admits, writes insight.Verdict, failures uint64) {
-			return n.server.ClientVerdict(), engine.WriteVerdict(n.engine, patience), n.server.Failures()
+			return n.server.ClientVerdict(), n.server.WriteVerdict(patience), n.server.Failures()
 		},
 	})
 }

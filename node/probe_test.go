@@ -375,3 +375,13 @@ func TestProbeCost(t *testing.T) {
 		t.Error("that is more than 2 %")
 	}
 }
+
+func TestProbeSeesAnOutputLimitThatNoClientSurvives(t *testing.T) {
+	t.Parallel()
+	p := startProbed(t, nil)
+	c := talk(t, p.node)
+	fmt.Fprint(c.Conn, "CONFIG SET client-output-buffer-limit \"normal 100 0 0\"\r\n")
+	p.await(insight.Refused)
+	fmt.Fprint(c.Conn, "CONFIG SET client-output-buffer-limit \"normal 100mb 0 0\"\r\n")
+	p.await(insight.Accepted)
+}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/tls"
 	"errors"
+	"fmt"
 	"net"
 	"slices"
 	"time"
@@ -122,7 +123,18 @@ func (s *Server) verdictFor(forwarded *channel.Passed) insight.Verdict {
 			return v
 		}
 	}
-	return engine.WriteVerdict(s.engine, probePatience)
+	return s.WriteVerdict(probePatience)
+}
+
+// leastHelloReply is less than the size of any reply to HELLO, with which clients begin.
+const leastHelloReply = 128
+
+// WriteVerdict is that of the engine, unless a client would be disconnected before its first write.
+func (s *Server) WriteVerdict(patience time.Duration) insight.Verdict {
+	if hard := s.cfg.outputLimit(ClassNormal).Hard; 0 < hard && hard < leastHelloReply {
+		return insight.Verdict{Outcome: insight.Refused, Detail: fmt.Sprintf("client-output-buffer-limit disconnects every client whose reply exceeds %d B", hard)}
+	}
+	return engine.WriteVerdict(s.engine, patience)
 }
 
 // ClientVerdict returns whether there is room for another client.
