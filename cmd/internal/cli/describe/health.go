@@ -28,6 +28,9 @@ func Health(state wire.Severity, conditions []wire.Condition) string {
 // PrintHealth prints a state, and each condition with its advice and its runbook.
 func PrintHealth(w io.Writer, state wire.Severity, conditions []wire.Condition) error {
 	lines := []string{"", "Health: " + string(state)}
+	if state == wire.SeverityUnknown && len(conditions) == 0 {
+		lines = append(lines, "No fault was found, but the check is incomplete. That is normal while a server restarts or joins, or a cluster is created or deleted.")
+	}
 	for _, c := range conditions {
 		title := c.Code
 		if c.Cluster != "" {

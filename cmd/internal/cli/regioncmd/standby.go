@@ -111,7 +111,7 @@ func printStatus(w io.Writer, s *region.Status) error {
 		{"Role", string(s.Role)},
 		{"Phase", fmt.Sprintf("%s since %s", s.Phase, output.Time(s.Since))},
 		{"Generation", fmt.Sprint(s.Generation)},
-		{"Other region", fmt.Sprintf("%s (%s)", s.PeerStore, cmp.Or(string(s.PeerPhase), s.PeerError, "add --peer to read its phase"))},
+		{"Other region", fmt.Sprintf("%s (%s)", s.PeerStore, cmp.Or(string(s.PeerPhase), s.PeerError, "run this command there to see its phase"))},
 	}
 	if !s.Settled {
 		rows = append(rows, [2]string{"In progress", s.Waiting})

@@ -2,6 +2,8 @@ package statuscmd
 
 import (
 	"context"
+	"fmt"
+	"slices"
 
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/target"
 	"github.com/redoubtdb/redoubt/internal/app/admin"
@@ -11,6 +13,7 @@ import (
 	"github.com/redoubtdb/redoubt/internal/app/machine/home"
 	"github.com/redoubtdb/redoubt/internal/crypto/keyring"
 	"github.com/redoubtdb/redoubt/internal/storage/clusterlog"
+	"github.com/redoubtdb/redoubt/internal/telemetry/condition"
 )
 
 // examineInstallation reports the conditions of this server's installation, and adds doctor's probes. It covers all
@@ -51,5 +54,14 @@ func (o *doctorOptions) examineInstallation(ctx context.Context, s *target.Sessi
 		}
 	}
 	subject.Servers, o.TempDir = in, in.Dir.Path(home.Temp)
-	return doctor.ExamineInstallation(ctx, subject, facts, clusters, o.Options)
+	report, err := doctor.ExamineInstallation(ctx, subject, facts, clusters, o.Options)
+	if unmanaged := facts.Fleet != nil && facts.Fleet.Err == nil && len(managed) == 0; err == nil && !s.NoCluster && unmanaged && neverStarted(report) {
+		return nil, fmt.Errorf("cluster %q: %w; `redoubt cluster ls` lists the clusters", s.Conn.Cluster, admin.ErrNotFound)
+	}
+	return report, err
+}
+
+// neverStarted reports whether etcd lacks the cluster, and no problem, such as the loss of etcd's data, explains that.
+func neverStarted(r doctor.Report) bool {
+	return r.Count(doctor.Problem) == 0 && slices.ContainsFunc(r, func(f doctor.Finding) bool { return f.Code == condition.ShardNotStarted })
 }
