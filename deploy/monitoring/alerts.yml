@@ -352,7 +352,7 @@ groups:
 
       - alert: RedoubtScriptBlocksNode
         expr: |
-          redoubt_slow_script_seconds > 15
+          redoubt_slow_script_seconds > 0
         labels: {severity: critical}
         annotations:
           summary: "Script {{ $labels.script }} has blocked node {{ $labels.node }} of {{ $labels.cluster }} for {{ $value | humanizeDuration }}"

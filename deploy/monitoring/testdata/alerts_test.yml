@@ -827,8 +827,8 @@ tests:
   - name: ScriptBlocksNode
     interval: 1m
     input_series:
-      - {series: 'redoubt_slow_script_seconds{job="redoubt",instance="bad-a",cluster="bad",node="a",script="drain"}', values: 10+60x5}
-      - {series: 'redoubt_slow_script_seconds{job="redoubt",instance="good-a",cluster="good",node="a",script="report"}', values: 6x5}
+      - {series: 'redoubt_slow_script_seconds{job="redoubt",instance="bad-a",cluster="bad",node="a",script="drain"}', values: _ 6+60x4}
+      - {series: 'redoubt_slow_script_seconds{job="redoubt",instance="good-a",cluster="good",node="a",script="report"}', values: 0x5}
     promql_expr_test:
       - expr: group by (cluster, script) (ALERTS{alertname="RedoubtScriptBlocksNode",alertstate="firing"})
         eval_time: 0m

@@ -50,6 +50,10 @@ func derive(f Facts, checks *[]Check) wire.Health {
 	all.checkExamination(f.Examination)
 	slices.SortStableFunc(h.Conditions, func(a, b wire.Condition) int { return b.Severity.Compare(a.Severity) })
 	h.State = wire.StateOf(h.Conditions)
+	// Planned work raises no condition, but a script that waits for ok must not stop the next machine yet.
+	if h.State == wire.SeverityOK && slices.ContainsFunc(h.Machines, func(m wire.MachineHealth) bool { return m.State == unknown }) {
+		h.State = unknown
+	}
 	return h
 }
 
@@ -84,15 +88,19 @@ func (s subject) add(code string, severity wire.Severity, format string, args ..
 
 // advise adds a condition with advice that fits its cause.
 func (s subject) advise(code string, severity wire.Severity, message, advice string) {
-	row := condition.Of(code)
-	levels := row.LevelsFrom(condition.Severity(severity))
+	levels := condition.Of(code).LevelsFrom(condition.Severity(severity))
 	if levels == nil { // TestDerive rejects this, but a gap in the table must not hide a failure
 		levels = []condition.Level{{Severity: condition.Severity(severity)}}
 	}
-	s.record(wire.Condition{
+	s.record(s.describe(code, message, advice), levels)
+}
+
+func (s subject) describe(code, message, advice string) wire.Condition {
+	row := condition.Of(code)
+	return wire.Condition{
 		Code: code, Cluster: s.cluster, Machine: s.machine, Part: s.part,
-		Message: verdict.NameCluster(message, s.cluster), Advice: s.fit(row, advice), Runbook: row.Runbook(),
-	}, levels)
+		Message: verdict.NameCluster(s.summarize(message), s.cluster), Advice: s.fit(row, advice), Runbook: row.Runbook(),
+	}
 }
 
 func size(n int64) string { return bytesize.Size(n).Human() }

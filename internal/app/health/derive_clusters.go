@@ -31,14 +31,20 @@ func (s subject) checkCluster(c Cluster) {
 			s.in(fmt.Sprint("shard ", shard.Shard)).checkShard(c, shard)
 		}
 		s.checkScrubs(c)
+		s.checkLifecycleRules(c)
 		s.checkBackups(c)
 		s.checkSnapshotTimes(c)
 		s.checkRollback(c)
 		s.checkMirrors(c)
 		s.checkCertificates(c)
+		s.checkLogins(c)
 		s.checkPath(c)
 	}
-	if c.Status.Reason != "" && !c.unmirrored() {
+	switch {
+	case c.Status.Reason == "" || c.unmirrored():
+	case c.Status.Status == spec.CreateFailed && !c.Deleting:
+		s.advise(condition.ChangeBlocked, warning, c.Status.Reason, "The creation has failed, and does not continue by itself. Fix the cause, run `redoubt cluster delete {cluster} --wait`, and create the cluster again.")
+	default:
 		s.add(condition.ChangeBlocked, warning, "%s", c.Status.Reason)
 	}
 	s.checkStatus(c)
@@ -93,6 +99,7 @@ func (s subject) checkShard(c Cluster, shard admin.ShardStatus) {
 	}
 	for _, n := range nodes {
 		s.in(n.ID).checkNode(c, n)
+		s.in(n.ID).checkBucketAccess(n, shard)
 	}
 	s.checkVerification(shard)
 }
@@ -102,8 +109,7 @@ func (s subject) checkPrimary(r insight.Report, shard admin.ShardStatus) {
 	if v.MissingEntries > 0 {
 		s.add(condition.LogIncomplete, critical, "the bucket has lost %d entries of the log of %s, so no node could restart", v.MissingEntries, s.part)
 	}
-	// An idle shard has sealed nothing for long, and a busy one's head is never empty. Only both together are a stall.
-	if waited := min(headAge(r.Samples), v.Time.Sub(shard.SealedAt)); shard.HeadEntries > 0 && waited > v.SegmentAge+condition.SealingGrace {
+	if uploadOverdue(r, shard) > condition.SealingGrace {
 		s.add(condition.SealingStalled, critical, "the log of %s is not reaching the bucket; writes stop when its head of %s has grown to %s", s.part, size(v.HeadBytes), size(r.HeadLimit))
 	} else if v.HeadBytes > r.HeadLimit/100*condition.HeadUsedPercent {
 		severity := critical
@@ -151,10 +157,15 @@ func (s subject) checkNode(c Cluster, n Node) {
 	if what, do := admin.Quarantine(s.cluster, n.NodeInfo); what != "" {
 		s.advise(condition.NodeQuarantined, critical, what, do)
 	}
-	if what, do := admin.WriteStop(s.cluster, n.WriteStop); what != "" {
+	// The node's answer is newer than its registration, which can lag by many seconds on a busy machine.
+	writable := n.Answer.Vitals != nil && n.Answer.Vitals.Writes.Outcome == insight.Accepted
+	if what, do := admin.WriteStop(s.cluster, n.WriteStop); what != "" && !writable {
+		if v := n.Answer.Vitals; v != nil && v.Writes.Outcome == insight.Standby {
+			do = "This standby has the stop from its source, and would keep it after a switchover. Run `redoubt status` in the primary region, and follow its advice there."
+		}
 		s.advise(condition.WritesStopped, critical, "writes to "+n.ID+" are "+what, do)
 	}
-	if slow := n.SlowScript; slow.Name != "" {
+	if slow := n.SlowScript; slow.Name != "" && !writable {
 		s.advise(condition.ScriptBlocksNode, critical, fmt.Sprintf("%s is blocked by %s", n.ID, slow), "Send "+slow.KillCommand()+" to "+n.Address+", which rolls back its writes.")
 	}
 	if n.Encryption.Waits != "" {
@@ -179,9 +190,6 @@ func (s subject) checkNode(c Cluster, n Node) {
 		s.add(condition.ReportMissing, unknown, "%s is busy with a slow command, so its report is old", n.ID)
 	default:
 		v = *a.Vitals
-	}
-	if (v.StoreError != "" || n.ObjectStorage == "away") && s.isOutage(v.StoreErrorFor) {
-		s.add(condition.BucketUnreachable, critical, "%s cannot access the bucket: %s", n.ID, cmp.Or(v.StoreError, "its requests fail"))
 	}
 	if v.Lag > condition.MaxReplicaLag && n.Role == "replica" && !planned {
 		s.add(condition.ReplicaBehind, warning, "%s is %v behind", n.ID, v.Lag.Round(time.Second))

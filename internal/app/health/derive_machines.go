@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"math"
+	"slices"
 	"time"
 
 	"github.com/redoubtdb/redoubt/control/wire"
@@ -14,23 +15,18 @@ import (
 )
 
 func (s subject) checkInstallation(in Installation, fleet *Fleet) {
-	voters, causes := 0, findCauses(in)
-	for _, m := range in.Machines {
-		if m.Voter {
-			voters++
-		}
-	}
+	causes := findCauses(in)
 	switch {
 	case in.Unreported:
 		s.in("machines").advise(condition.ReportMissing, unknown, "no server has recently reported on the machines", "Run `redoubt status` on a server.")
 	case in.DataLost:
 		s.add(condition.EtcdDataLost, critical, "most voters have lost etcd's data, so all clusters reject writes")
 	case !in.Quorum:
-		s.advise(condition.NoQuorum, critical, "server "+in.SeenFrom+" reaches no quorum of etcd, without which clusters reject writes and cannot be checked", causes.quorumAdvice(in.Machines))
+		s.reportNoQuorum(in, causes)
 	case in.Recovering:
 		s.add(condition.RecoveryUnfinished, critical, "etcd was replaced, and the clusters are not recovered yet")
 	default:
-		s.checkVoterCount(voters)
+		s.checkVoterCount(in.voters())
 	}
 	if in.Pending != "" {
 		s.add(condition.ChangeUnfinished, warning, "%s", in.Pending)
@@ -52,7 +48,7 @@ func (s subject) checkInstallation(in Installation, fleet *Fleet) {
 		if m.State = wire.StateOf(s.health.Conditions[before:]); m.Vitals != nil {
 			m.Disks = m.Vitals.Disks
 		}
-		if m.State == wire.SeverityOK && m.Restarting && (m.Problem != "" || m.Vitals == nil) {
+		if m.State == wire.SeverityOK && in.excuses(m) && (m.Problem != "" || m.Vitals == nil || m.Voter && !m.Serving) {
 			m.State = unknown
 		}
 		if m.Clock != nil {
@@ -60,6 +56,44 @@ func (s subject) checkInstallation(in Installation, fleet *Fleet) {
 		}
 		s.health.Machines = append(s.health.Machines, m.MachineHealth)
 	}
+}
+
+func (in Installation) voters() (n int) {
+	for _, m := range in.Machines {
+		if m.Voter {
+			n++
+		}
+	}
+	return n
+}
+
+// reportNoQuorum names the frozen members, because their servers answer, and look like all others.
+func (s subject) reportNoQuorum(in Installation, c causes) {
+	message := "server " + in.SeenFrom + " reaches no quorum of etcd, without which clusters reject writes and cannot be checked"
+	advice := c.quorumAdvice(in.Machines)
+	if frozen := slices.DeleteFunc(slices.Clone(in.Machines), func(m Machine) bool { return !m.frozenVoter() }); len(frozen) > 0 {
+		for _, m := range frozen {
+			message += "; " + m.describeFrozen()
+		}
+		advice = "Leave the nodes running. " + frozenAdvice(frozen...)
+	}
+	s.advise(condition.NoQuorum, critical, message, advice)
+}
+
+func (m Machine) frozenVoter() bool {
+	return m.Voter && !m.Serving && m.Vitals != nil && m.Vitals.FrozenEtcd != 0
+}
+
+func (m Machine) describeFrozen() string {
+	return fmt.Sprintf("the etcd member of %s (process %d) is frozen", m.Name, m.Vitals.FrozenEtcd)
+}
+
+func frozenAdvice(frozen ...Machine) string {
+	var commands []string
+	for _, m := range frozen {
+		commands = append(commands, fmt.Sprintf("`kill -9 %d` on %s", m.Vitals.FrozenEtcd, m.Name))
+	}
+	return "Check for a disk that hangs, and for a lack of memory or CPU time. Then run " + enumerate(commands) + ". A server restarts its member, which keeps its data."
 }
 
 // checkQuota compares the smallest quota with the log heads, which all fill up in an outage of the bucket.
@@ -87,16 +121,18 @@ func (s subject) checkQuota(machines []Machine, clusters []Cluster) {
 // checkPresence reports a machine that does not play its part, unless that is planned, or its cause is reported.
 func (s subject) checkPresence(m Machine, in Installation, fleet *Fleet, c causes) {
 	risk, quorum := "", in.Quorum
-	if m.Voter && quorum {
+	if m.Voter && quorum && in.voters() >= condition.RedundantVoters {
 		risk = ", and writes stop if another voter fails"
 	}
 	switch {
-	case m.Restarting, c.breaksTLS(m.Name), m.heldUp() && len(c.slowDisks) > 0:
+	case in.excuses(m), c.breaksTLS(m.Name), m.heldUp() && len(c.slowDisks) > 0:
 	case !m.Up && m.Clock != nil && c.breaksTLS(in.SeenFrom):
 		s.advise(condition.ReportMissing, unknown, fmt.Sprintf("server %s is running, but cannot be checked from %s, whose clock is wrong", m.Name, in.SeenFrom), "Run `redoubt status` on {machine}.")
 	case !m.Up:
 		s.add(condition.MachineDown, warning, "%s %s does not answer at %s%s", m.Role, m.Name, m.Address, risk)
-	case m.Voter && quorum && !m.Serving:
+	case m.frozenVoter():
+		s.advise(condition.VoterDown, warning, m.describeFrozen()+risk, frozenAdvice(m))
+	case m.Voter && quorum && !m.Serving && (m.Problem == "" || !quorumIsNew(in.Machines)):
 		s.add(condition.VoterDown, warning, "the etcd member of %s does not vote%s: %s", m.Name, risk, m.Problem)
 	case m.Problem != "":
 		s.add(condition.MachineNotReady, warning, "server %s is not ready: %s", m.Name, m.Problem)
@@ -108,7 +144,7 @@ func (s subject) checkPresence(m Machine, in Installation, fleet *Fleet, c cause
 func (s subject) checkReport(m Machine, quorum bool) {
 	s.in("certificates").checkExpiry(m.Certificates, condition.CertificateMargin, "Run `redoubt server renew {machine}`, which prints why the renewal fails.")
 	switch v := m.Vitals; {
-	case m.Restarting && (v == nil || !v.BucketChecked):
+	case m.inTransition() && (v == nil || !v.BucketChecked):
 	case v == nil:
 		s.advise(condition.ReportMissing, unknown, fmt.Sprintf("server %s is starting or runs an earlier version, and has not reported its disks", m.Name),
 			"If that lasts, install this version on it, and run `redoubt server restart {machine}`.")

@@ -47,6 +47,33 @@ func (s subject) checkPath(c Cluster) {
 		s.in("probes").advise(condition.ReportMissing, unknown, "it is unknown whether clients can write: "+strings.Join(unprobed, "; "),
 			"Probes need etcd, and this version on the servers and nodes. `redoubt server ls` and `redoubt cluster show {cluster}` show the versions.")
 	}
+	s.checkFirstProbes(c)
+}
+
+// checkFirstProbes reports machines that know a cluster, but do not probe it. A cluster can take any time to be created
+// or recovered, and is not probed until then, so the limit runs from the first check that misses a result.
+func (s subject) checkFirstProbes(c Cluster) {
+	var names []string
+	for _, m := range s.machines {
+		if m.shouldProbe(c) && m.Vitals.Probes != nil {
+			if results, listed := m.Vitals.Probes.Clusters[s.cluster]; listed && results.Endpoint.Outcome == "" && s.hadTimeToProbe(m, c) {
+				names = append(names, m.Name)
+			}
+		}
+	}
+	if len(names) > 0 && !s.reports(unknown, condition.ReportMissing) {
+		s.record(s.in("probes").describe(condition.ReportMissing, "it is unknown whether clients can write: the cluster has not been probed from "+enumerate(names),
+			"A server reads from etcd what to probe. Check its load and its connection to etcd, then run `redoubt server restart "+names[0]+"`."),
+			[]condition.Level{{Severity: condition.Unknown, For: probe.Every}})
+	}
+}
+
+func (m Machine) shouldProbe(c Cluster) bool {
+	return c.hasEndpoint() && m.Up && !m.inTransition() && m.Vitals != nil && m.Status != "removing"
+}
+
+func (s subject) hadTimeToProbe(m Machine, c Cluster) bool {
+	return min(m.Vitals.Probes.Running, s.now().Sub(c.Created).Abs()) > MaxAge
 }
 
 // reports tells whether the cluster or the installation already has one of some conditions.
@@ -59,7 +86,7 @@ func (s subject) reports(severity wire.Severity, codes ...string) bool {
 // witnesses returns the machines with current results, and why others that should have some do not.
 func (s subject) witnesses(c Cluster) (all []witness, unprobed []string) {
 	for _, m := range s.machines {
-		if !c.hasEndpoint() || !m.Up || m.Restarting || m.Vitals == nil || m.Status == "removing" {
+		if !m.shouldProbe(c) {
 			continue
 		}
 		report := m.Vitals.Probes
@@ -68,7 +95,7 @@ func (s subject) witnesses(c Cluster) (all []witness, unprobed []string) {
 			continue
 		}
 		switch results, listed := report.Clusters[s.cluster]; {
-		case !listed && min(report.Running, s.now().Sub(c.Created)) > MaxAge, results.Endpoint.Age > MaxAge:
+		case !listed && s.hadTimeToProbe(m, c), results.Endpoint.Age > MaxAge:
 			unprobed = append(unprobed, "server "+m.Name+" has no recent probe")
 		case results.Endpoint.Outcome != "":
 			w := witness{m.Name, m.Address, results}
@@ -137,6 +164,8 @@ func (s subject) checkRefusals(primary Node, witnesses []witness) {
 	}
 	switch o, answered := writes.Outcome, primary.Answer.Vitals != nil; {
 	case o == insight.MaxClients, o == insight.WritesStopped:
+	case s.leftByOutage(writes):
+		s.awaitProbes()
 	case o == insight.OutOfMemory && answered: // see checkPrimary
 	case o == insight.OutOfMemory:
 		s.add(condition.MemorySpace, critical, "%s has reached its maxmemory, and rejects writes", s.part)
@@ -144,8 +173,12 @@ func (s subject) checkRefusals(primary Node, witnesses []witness) {
 	case primary.SlowScript.Name != "", primary.Repair.Quarantine != "":
 	case o == insight.LogFull && s.reports(critical, condition.BucketUnreachable, condition.SealingStalled, condition.EtcdSpace):
 	default:
+		advice := condition.Of(condition.WritesRefused).Advice
+		if strings.HasPrefix(writes.Detail, "client-output-buffer-limit") {
+			advice = "Raise that parameter. A size without a unit, such as mb, is in bytes."
+		}
 		s.explainSilence(primary)
-		s.add(condition.WritesRefused, critical, "%s, the primary of %s, accepts no writes: %s", primary.ID, s.part, writes.Detail)
+		s.advise(condition.WritesRefused, critical, fmt.Sprintf("%s, the primary of %s, accepts no writes: %s", primary.ID, s.part, writes.Detail), advice)
 	}
 }
 
@@ -235,9 +268,9 @@ func (w witness) fault(c Cluster, serving map[int]Node) insight.Verdict {
 
 func (s subject) checkEndpoints(c Cluster, serving map[int]Node, witnesses []witness) {
 	severity, others := critical, ", and on every other machine"
-	// A machine that restarts, or is too old to probe, may well serve.
+	// A machine that restarts or joins, or is too old to probe, may well serve.
 	if slices.ContainsFunc(witnesses, func(w witness) bool { return w.fault(c, serving).Outcome == "" }) ||
-		slices.ContainsFunc(s.machines, func(m Machine) bool { return m.Restarting || m.Up && (m.Vitals == nil || m.Vitals.Probes == nil) }) {
+		slices.ContainsFunc(s.machines, func(m Machine) bool { return m.inTransition() || m.Up && (m.Vitals == nil || m.Vitals.Probes == nil) }) {
 		severity = warning
 	}
 	if severity == warning || len(witnesses) == 1 {
@@ -246,6 +279,8 @@ func (s subject) checkEndpoints(c Cluster, serving map[int]Node, witnesses []wit
 	for _, w := range witnesses {
 		switch v := w.fault(c, serving); {
 		case !lasts(v):
+		case s.leftByOutage(v):
+			s.awaitProbes()
 		case v.Outcome == insight.RelayFull && s.reports(critical, condition.ClientsRefused):
 		case v.Outcome == insight.NoPrimary && s.reports(critical, condition.WritesRefused):
 		default:
@@ -263,7 +298,7 @@ func (c Cluster) hasEndpoint() bool {
 // checkMissingEndpoint reports the machines that keep a new cluster from getting an endpoint, which no probe can see.
 func (s subject) checkMissingEndpoint(c Cluster) {
 	for _, m := range s.machines {
-		if h, ok := s.hosts[m.Name]; ok && h.FirstEndpointPort == 0 && !c.hasEndpoint() && m.Up && !m.Restarting && m.Problem == "" {
+		if h, ok := s.hosts[m.Name]; ok && h.FirstEndpointPort == 0 && !c.hasEndpoint() && m.Up && !m.inTransition() && m.Problem == "" {
 			s.machine = m.Name
 			s.add(condition.EndpointDown, warning, "the endpoint fails on %s: %s", m.Name, probe.NoRelay(s.cluster))
 			s.raiseMachineState(warning)

@@ -112,7 +112,14 @@ func pathCases() []deriveCase {
 		{"too old to probe", "unknown ReportMissing shop", func(f *fixture) { f.probing("", fine, fine).machine.Vitals.Probes = nil }},
 		{"old probe", "unknown ReportMissing shop", func(f *fixture) { f.probing("b", fine, fine, func(c *probe.Cluster) { c.Endpoint.Age = time.Hour }) }},
 		{"never probed", "unknown ReportMissing shop", func(f *fixture) { f.probing("", fine, fine).machine.Vitals.Probes.Clusters = nil }},
-		{"just created", "", func(f *fixture) { f.probing("abc", "", "") }},
+		{"just created", "", func(f *fixture) { f.probing("abc", "", "").cluster.Created = now }},
+		{"server has just started", "", func(f *fixture) { f.probing("a", "", "").machine.Vitals.Probes.Running = time.Second }},
+		{"long creation has just ended", "", func(f *fixture) { f.probing("abc", "", "").lasting(time.Second) }},
+		{"listed and never probed", "unknown ReportMissing shop", func(f *fixture) { f.probing("b", "", "").lasting(probe.Every) }},
+		{"never probed, and created in the future", "unknown ReportMissing shop", func(f *fixture) { f.probing("b", "", "").cluster.Created = now.Add(day) }},
+
+		{"writes have resumed", "", func(f *fixture) { f.refusing(fine).cluster.Nodes[0].WriteStop.Target = "x" }},
+		{"script has ended", "", func(f *fixture) { f.refusing(fine).cluster.Nodes[0].SlowScript.Name = "x" }},
 	}
 }
 

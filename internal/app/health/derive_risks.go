@@ -79,7 +79,7 @@ func (m Machine) syncs() Syncs {
 
 // heldUp reports whether a voter's requests to etcd time out, although its member runs and has a leader.
 func (m Machine) heldUp() bool {
-	return m.Voter && !m.Serving && !m.Restarting && m.Vitals != nil && m.Vitals.EtcdHasLeader
+	return m.Voter && !m.Serving && !m.inTransition() && m.Vitals != nil && m.Vitals.EtcdHasLeader
 }
 
 // breaksTLS reports whether a machine's clock is so wrong that it and the others may reject each other's certificates.
@@ -130,6 +130,8 @@ func (s subject) checkCauses(m Machine, c causes) {
 	}
 	if took := c.slowDisks[m.Name]; took != "" {
 		s.add(condition.DiskSlow, warning, "etcd's disk on %s is slow: an fsync takes %s", m.Name, took)
+	} else if m.Vitals != nil && m.Vitals.SlowSyncsFor >= condition.SlowFsyncGrace {
+		s.add(condition.DiskSlow, warning, "etcd's disk on %s is slow: the 99th percentile of its fsync times is above %v", m.Name, condition.SlowFsync)
 	}
 }
 
@@ -206,11 +208,4 @@ func (s subject) reportUnmirrored(c Cluster) {
 	}
 	s.advise(condition.NoPrimary, critical, "the cluster has no data here, because it had no mirror when the installation was rebuilt from this bucket",
 		advice+"`redoubt cluster delete {cluster} --skip-final-snapshot --wait`, and `redoubt cluster create {cluster} --acl-name "+c.Spec.ACLName+"` with its other settings.")
-}
-
-// isOutage tells an outage of the bucket from a node's retries on one unreadable object. An older node does not say
-// how long its requests have failed.
-func (s subject) isOutage(failingFor time.Duration) bool {
-	return failingFor == 0 || failingFor >= condition.StoreErrorGrace ||
-		slices.ContainsFunc(s.machines, func(m Machine) bool { return m.Vitals != nil && m.Vitals.BucketError != "" })
 }

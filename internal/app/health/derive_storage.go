@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/control/spec"
+	"github.com/redoubtdb/redoubt/control/wire"
 	"github.com/redoubtdb/redoubt/internal/storage/region/pairing/fitness"
 	"github.com/redoubtdb/redoubt/internal/telemetry/condition"
 )
@@ -43,14 +44,25 @@ func (s subject) checkStandby(c Cluster) {
 	if why := c.Standby.Summary(fitness.Unfit); why != "" {
 		s.add(condition.StandbyUnfit, warning, "the standby cannot take over: %s", why)
 	} else if why := c.Standby.Summary(fitness.Unknown); why != "" {
-		s.advise(condition.ReportMissing, unknown, why, condition.Of(condition.StandbyUnfit).Advice)
+		s.missReport(condition.StandbyUnfit, why)
+	}
+}
+
+// missReport reports what is unknown about the second region. If that lasts, the region cannot be relied on, and it
+// becomes a warning with the given code.
+func (s subject) missReport(code, why string) {
+	since := s.past.since(wire.Condition{Code: condition.ReportMissing, Cluster: s.cluster, Part: s.part}, unknown, s.now())
+	if s.now().Sub(since) >= condition.RegionReportGrace || slices.ContainsFunc(s.past.reported, s.matcher(code)) {
+		s.add(code, warning, "%s", why)
+	} else {
+		s.advise(condition.ReportMissing, unknown, why, condition.Of(code).Advice)
 	}
 }
 
 func (s subject) checkMirrors(c Cluster) {
 	s.in("standby").checkStandby(c)
 	if c.Spec.Mirrored() && len(c.Mirrors) == 0 {
-		s.in("mirror").advise(condition.ReportMissing, unknown, "the mirror has not reported", condition.Of(condition.MirrorFailing).Advice)
+		s.in("mirror").missReport(condition.MirrorFailing, "the mirror has not reported")
 	}
 	allowed := condition.MaxMirrorLag
 	for _, n := range c.Nodes {
@@ -64,7 +76,11 @@ func (s subject) checkMirrors(c Cluster) {
 		}
 		switch lag := m.Lag(s.now()); {
 		case m.Silent(s.now()):
-			s.add(condition.MirrorFailing, warning, "%s has not reported for %v", s.part, s.now().Sub(m.Reported).Round(time.Second))
+			severity, silence := warning, s.now().Sub(m.Reported)
+			if silence >= condition.MaxMirrorSilence {
+				severity = critical
+			}
+			s.add(condition.MirrorFailing, severity, "%s has not reported for %v", s.part, silence.Round(time.Second))
 		case m.Error != "":
 			s.add(condition.MirrorFailing, critical, "%s is failing: %s", s.part, m.Error)
 		case lag > allowed:

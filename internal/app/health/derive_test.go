@@ -100,6 +100,8 @@ var _ = register([]deriveCase{
 	{"unreadable disk", "unknown ReportMissing a", func(f *fixture) { f.machine.Vitals.Disks[0].Error = "x" }},
 	{"full disk", "critical DiskSpace a", func(f *fixture) { f.machine.Vitals.Disks[0].Free = 1 << 20 }},
 	{"low disk", "warning DiskSpace a", func(f *fixture) { f.machine.Vitals.Disks[0].Free = 5 << 30 }},
+	{"rare slow syncs", "warning DiskSlow a", func(f *fixture) { f.machine.Vitals.SlowSyncsFor = condition.SlowFsyncGrace }},
+	{"one stall", "", func(f *fixture) { f.machine.Vitals.SlowSyncsFor = condition.SlowFsyncWindow }},
 	{"only the reserve", "warning DiskSpace a", func(f *fixture) { f.machine.Vitals.NoTempSpace = true }},
 	{"full etcd", "critical EtcdSpace a", func(f *fixture) { f.machine.Vitals.EtcdFull = true }},
 	{"filling etcd", "warning EtcdSpace a", func(f *fixture) { f.machine.Vitals.EtcdInUse = 201 }},
@@ -144,10 +146,17 @@ var _ = register([]deriveCase{
 	{"no backup", "warning BackupOld shop", func(f *fixture) { f.cluster.Backups = nil }},
 	{"no mirror", "unknown ReportMissing shop", func(f *fixture) { f.cluster.Mirrors = nil }},
 	{"silent mirror", "warning MirrorFailing shop", func(f *fixture) { f.cluster.Mirrors[0].Reported = now.Add(-time.Minute) }},
+	{"dead mirror", "critical MirrorFailing shop", func(f *fixture) { f.cluster.Mirrors[0].Reported = now.Add(-condition.MaxMirrorSilence) }},
 	{"failing mirror", "critical MirrorFailing shop", func(f *fixture) { f.cluster.Mirrors[0].Error = "x" }},
 	{"slow mirror", "warning MirrorLagging shop", func(f *fixture) { f.cluster.Mirrors[0].AsOf = now.Add(-time.Minute) }},
 	{"unfit standby", "warning StandbyUnfit shop", func(f *fixture) { f.cluster.Standby = fitness.Findings{{Severity: fitness.Unfit, Message: "x"}} }},
 	{"unchecked standby", "unknown ReportMissing shop", func(f *fixture) { f.cluster.Standby = fitness.Findings{{Severity: fitness.Unknown, Message: "x"}} }},
+	{"standby stays unchecked", "warning StandbyUnfit shop", func(f *fixture) {
+		f.cluster.Standby = fitness.Findings{{Severity: fitness.Unknown, Message: "x"}}
+		f.lasting(condition.RegionReportGrace)
+		f.lasting(0) // it does not fall back
+	}},
+	{"mirror never reports", "warning MirrorFailing shop", func(f *fixture) { f.cluster.Mirrors = nil; f.lasting(condition.RegionReportGrace) }},
 	{"stalled standby", "warning StandbyStalled shop", func(f *fixture) { f.primary.Vitals.StandbyError = "x" }},
 	{"not renewed", "warning CertificateExpiring shop", func(f *fixture) { f.cluster.Certificates[0].All[0].Until = now.Add(day) }},
 })
@@ -205,5 +214,13 @@ func TestConditionKeepsItsStart(t *testing.T) {
 	f.Now, f.Installation.Machines[1].Up = now.Add(time.Second), false
 	if got := Derive(f.Facts).Conditions; len(got) != 2 || !got[0].Since.Equal(now) || !got[1].Since.Equal(f.Now) {
 		t.Errorf("%+v", got)
+	}
+}
+
+func TestFailedCreationAdvisesANewOne(t *testing.T) {
+	f := healthy()
+	f.cluster.Status = spec.ClusterStatus{Status: spec.CreateFailed, Reason: "x"}
+	if c := Derive(f.Facts).Conditions[0]; !strings.Contains(c.Advice, "`redoubt cluster delete shop --wait`") {
+		t.Errorf("%+v", c)
 	}
 }

@@ -58,7 +58,7 @@ func (b Store) checkRules(s subject) {
 		s.unchecked(fmt.Sprintf("lifecycle rules: %v", b.RulesErr), "Make sure that no rule expires or archives objects under "+b.URL+".")
 	}
 	for _, rule := range b.Rules {
-		s.advise(condition.BucketUnsafe, critical, fmt.Sprintf("the lifecycle rule %q deletes or archives the log or snapshots", rule), "Remove the rule, or limit it to another prefix. Redoubt deletes objects that it no longer needs.")
+		s.reportHarmfulRule(rule)
 	}
 	s.passSince(before, "no lifecycle rule deletes or archives the data")
 }

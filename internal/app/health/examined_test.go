@@ -179,7 +179,7 @@ var examinedCases = []struct {
 	{"warning StorageDamaged shop", "store", "depend on it " + checkUnreadable, scrubbed(scrub.Status{Damage: []damage.Finding{{Unreadable: true}}})},
 	{"critical StorageDamaged shop", "store", "--from-node ADDRESS` with the primary's address. " + checkUnreadable, scrubbed(scrub.Status{Damage: []damage.Finding{{Unreadable: true, Critical: true}}})},
 	{"critical MirrorFailing shop", "store", "denied", func(d *byHand) { d.cluster.Mirrors = []mirror.Status{{Reported: now, Error: "denied"}} }},
-	{"warning MirrorFailing shop", "store", "--forget", func(d *byHand) { d.cluster.Mirrors = []mirror.Status{{Reported: now.Add(-time.Hour)}} }},
+	{"warning MirrorFailing shop", "store", "--forget", func(d *byHand) { d.cluster.Mirrors = []mirror.Status{{Reported: now.Add(-time.Minute)}} }},
 }
 
 var _ = register(func() (cases []deriveCase) {

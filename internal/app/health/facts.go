@@ -66,6 +66,8 @@ type Machine struct {
 	Clock *wallclock.Offset
 	// Restarting is set during `redoubt server restart`, for at most condition.ServerRestartTime.
 	Restarting bool
+	// Joining is set until a new machine is ready, for at most the same time.
+	Joining bool
 }
 
 // Vitals are a server's measurements of its own machine. Servers exchange the JSON form.
@@ -82,6 +84,14 @@ type Vitals struct {
 	// These two come from the member's metrics, which it serves also while its requests time out.
 	EtcdHasLeader bool  `json:"etcd_has_leader,omitempty"`
 	Syncs         Syncs `json:"syncs_ns,omitempty"`
+	// SlowSyncsFor is how long the 99th percentile of its fsync times has been above condition.SlowFsync.
+	SlowSyncsFor time.Duration `json:"slow_syncs_for_ns,omitempty"`
+	// FrozenEtcd is the process ID of a member that runs, but does not even serve its metrics.
+	FrozenEtcd int `json:"frozen_etcd,omitempty"`
+
+	Readiness *Readiness `json:"readiness,omitempty"` // nil for an earlier version
+	// HarmfulRules are the bucket's lifecycle rules that delete or archive data, by cluster.
+	HarmfulRules map[string][]string `json:"harmful_rules,omitempty"`
 
 	// Time is the machine's clock at the moment of its answer, and BucketClock is relative to that.
 	Time        time.Time         `json:"time,omitzero"`
@@ -96,6 +106,12 @@ type Vitals struct {
 	CAExpiry      time.Time `json:"ca_expiry,omitzero"`
 	// Age is the time since the measurement, by the machine's own clock.
 	Age time.Duration `json:"age_ns"`
+}
+
+// Readiness says for how long a server's status has lasted.
+type Readiness struct {
+	QuorumFor   time.Duration `json:"quorum_for_ns"`    // 0 while it reaches no quorum of etcd
+	NotReadyFor time.Duration `json:"not_ready_for_ns"` // 0 while it is ready
 }
 
 // SnapshotProcess is a child of a control plane that creates or deletes snapshots.
@@ -124,6 +140,7 @@ type Cluster struct {
 	Updated      time.Time // when Spec last changed
 	Processes    []Process
 	Deleting     bool
+	LockedACL    bool // it has no enabled user
 	Backups      []spec.SnapshotStatus
 	Certificates []Certificate
 

@@ -108,6 +108,10 @@ func readFleet(ctx context.Context, etcd *clientv3.Client) (*Fleet, error) {
 	if err != nil {
 		return nil, err
 	}
+	locked, err := readLockedACLs(ctx, resources)
+	if err != nil {
+		return nil, err
+	}
 	backups := map[string][]spec.SnapshotStatus{}
 	for _, s := range snapshots {
 		var status spec.SnapshotStatus
@@ -122,7 +126,7 @@ func readFleet(ctx context.Context, etcd *clientv3.Client) (*Fleet, error) {
 	for _, r := range clusters {
 		name := r.Spec.Name
 		c := Cluster{Spec: r.Spec, Created: r.Created, Deleting: r.Deleting != nil, Backups: backups[name], Certificates: certificatesOf(name, hosts)}
-		c.Version, c.Updated, c.Processes = r.Version, r.Updated, processesOf(name, hosts)
+		c.Version, c.Updated, c.Processes, c.LockedACL = r.Version, r.Updated, processesOf(name, hosts), locked[r.Spec.ACLName]
 		_ = json.Unmarshal(r.Status, &c.Status) // a new cluster has none
 		f.Clusters = append(f.Clusters, c)
 	}

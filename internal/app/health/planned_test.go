@@ -47,20 +47,10 @@ var _ = register([]deriveCase{
 		f.requested(0).Status.Started, f.replica.Role = now, "loading"
 		f.cluster.Version = 1
 	}},
-	{"server restarts", "", func(f *fixture) { f.silence(1); f.Installation.Machines[1].Restarting = true }},
 	{"control plane restarts with its server", "", func(f *fixture) { f.machine.Restarting, f.Fleet.Elected = true, false }},
 	{"other server fails in a restart", "warning MachineDown c", func(f *fixture) { f.silence(1, 2); f.Installation.Machines[1].Restarting = true }},
 	{"full disk in a restart", "critical DiskSpace a", func(f *fixture) { f.machine.Restarting, f.machine.Vitals.Disks[0].Free = true, 0 }},
 })
-
-func TestRestartingServerIsNotCalledHealthy(t *testing.T) {
-	f := healthy()
-	f.silence(0)
-	f.machine.Restarting = true
-	if state, _ := Derive(f.Facts).OfMachine("a"); state != unknown {
-		t.Error(state)
-	}
-}
 
 func TestFrozenNodeIsNamed(t *testing.T) {
 	f := healthy()

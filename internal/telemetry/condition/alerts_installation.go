@@ -1,13 +1,16 @@
 package condition
 
-import "time"
+import (
+	"fmt"
+	"time"
+)
 
 // installationAlerts are about etcd, the machines and the control plane.
 var installationAlerts = []Alert{
 	{
-		Name: "RedoubtEtcdDiskSlow", Code: DiskSlow, Severity: Warning, For: 10 * time.Minute, Threshold: seconds(SlowFsync),
+		Name: "RedoubtEtcdDiskSlow", Code: DiskSlow, Severity: Warning, For: SlowFsyncGrace, Threshold: seconds(SlowFsync),
 		When:        "The 99th percentile of etcd's fsync time is above {threshold}.",
-		Expr:        `histogram_quantile(0.99, rate(etcd_disk_wal_fsync_duration_seconds_bucket{job=~".*redoubt.*"}[5m])) > {threshold}`,
+		Expr:        `histogram_quantile(0.99, rate(etcd_disk_wal_fsync_duration_seconds_bucket{job=~".*redoubt.*"}[` + fmt.Sprint(SlowFsyncWindow.Minutes()) + `m])) > {threshold}`,
 		Summary:     "The p99 fsync time of etcd at {{ $labels.instance }} is {{ $value | humanizeDuration }}",
 		Description: "Every write waits for etcd's disks. Give etcd a dedicated SSD.",
 	},

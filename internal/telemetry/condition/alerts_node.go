@@ -116,9 +116,9 @@ var nodeAlerts = []Alert{
 		Description: "Their clients may have repeated a write or lost a reply.",
 	},
 	{
-		Name: "RedoubtScriptBlocksNode", Code: ScriptBlocksNode, Severity: Critical, Threshold: seconds(15 * time.Second),
-		When:        "A script has run for more than {threshold}.",
-		Expr:        `redoubt_slow_script_seconds > {threshold}`,
+		Name: "RedoubtScriptBlocksNode", Code: ScriptBlocksNode, Severity: Critical,
+		When:        "A node reports such a script.",
+		Expr:        `redoubt_slow_script_seconds > 0`,
 		Summary:     "Script {{ $labels.script }} has blocked node {{ $labels.node }} of {{ $labels.cluster }} for {{ $value | humanizeDuration }}",
 		Description: "Send `SCRIPT KILL` or `FUNCTION KILL` to the node, which rolls back the script's writes. `redoubt status` names its client.",
 	},

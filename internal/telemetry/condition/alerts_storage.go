@@ -30,7 +30,7 @@ var storageAlerts = []Alert{
 	},
 	{
 		Name: "RedoubtStorageDamaged", Code: StorageDamaged, Severity: Critical,
-		When:        "A scrub has found damage that is not repaired.",
+		When:        "A scrub has found damage that is not repaired, even if only older restore points need the object.",
 		Expr:        `redoubt_scrub_damaged > 0 or redoubt_mirror_scrub_damaged > 0`,
 		Summary:     "The bucket or the mirror of {{ $labels.cluster }} has damage that is not repaired",
 		Description: "Do not restart nodes before `redoubt doctor` has said whether the current data depends on it.",
@@ -63,7 +63,7 @@ var storageAlerts = []Alert{
 		Description: "`redoubt status` shows the reason. If the node lacks memory or disk space, run `redoubt snapshot create` on another machine.",
 	},
 	{
-		Name: "RedoubtMirrorFailing", Code: MirrorFailing, Severity: Critical, For: 5 * time.Minute,
+		Name: "RedoubtMirrorFailing", Code: MirrorFailing, Severity: Critical, For: MaxMirrorSilence,
 		When:        "The mirror reports an error, or is scraped but has stopped reporting.",
 		Expr:        `max by (namespace, cluster, destination) (redoubt_mirror_failing == 1)`,
 		Summary:     "The mirror of {{ $labels.cluster }} to {{ $labels.destination }} is failing",

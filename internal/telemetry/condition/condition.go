@@ -55,6 +55,7 @@ const (
 // Conditions of both.
 const (
 	BucketUnreachable   = "BucketUnreachable"
+	BucketUnsafe        = "BucketUnsafe"
 	CertificateExpiring = "CertificateExpiring"
 	ReportMissing       = "ReportMissing"
 )
@@ -66,6 +67,7 @@ const (
 	EndpointDown       = "EndpointDown"
 	PrimaryUnreachable = "PrimaryUnreachable"
 	CertificateInvalid = "CertificateInvalid"
+	NoLogin            = "NoLogin"
 	ConnectionsFailing = "ConnectionsFailing"
 )
 

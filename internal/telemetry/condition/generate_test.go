@@ -37,7 +37,7 @@ func TestGeneratedFiles(t *testing.T) {
 	for path, want := range map[string]string{
 		rulesFile:   "# " + generated + "\n#\n" + read(t, "testdata/alerts-head.yml") + renderRules(),
 		RunbookPage: "# Runbooks\n\n" + pageMarker + "\n" + runbooksIntro + renderRunbooks(),
-		guidePage:   guide + pageMarker + renderAlertIndex(),
+		guidePage:   guide + pageMarker + renderAlertIndex() + renderUnalerted(),
 	} {
 		if *update {
 			if err := os.WriteFile(root+path, []byte(want), 0o644); err != nil {
@@ -83,6 +83,21 @@ func renderAlertIndex() string {
 	return b.String()
 }
 
+func needsDoctor(r Row) bool {
+	return slices.ContainsFunc(checkRows, func(c Row) bool { return c.Code == r.Code })
+}
+
+func renderUnalerted() string {
+	var b strings.Builder
+	b.WriteString("\n## Conditions without an alert\n\nServers do not check for these conditions, so [run `redoubt doctor`](#health) to find them.\n\n| Condition | Highest severity |\n|---|---|\n")
+	for _, r := range checkRows {
+		if len(r.Alerts()) == 0 {
+			fmt.Fprintf(&b, "| %s | %s |\n", link("runbooks.md", r.Code), r.Levels[0].Severity)
+		}
+	}
+	return b.String()
+}
+
 const runbooksIntro = "Look up the code that `redoubt status`, `redoubt doctor` or the console shows, or [find your alert](monitoring.md#alert-runbooks).\n" +
 	"If there are several, start with those of etcd and the bucket, which cause many of the others.\n\n" +
 	"> **If etcd or the bucket has lost data, do not restart any node.** A running node's memory may be the last copy.\n\n" +
@@ -122,7 +137,7 @@ func renderRunbooks() string {
 func renderRow(b *strings.Builder, r Row) {
 	fmt.Fprintf(b, "\n### %s\n\n| Reported by | Severity | When | After |\n|---|---|---|---|\n", r.Code)
 	by := "Health check"
-	if slices.ContainsFunc(checkRows, func(c Row) bool { return c.Code == r.Code }) {
+	if needsDoctor(r) {
 		by = "`doctor`"
 	}
 	for _, l := range r.Levels {
@@ -130,6 +145,9 @@ func renderRow(b *strings.Builder, r Row) {
 	}
 	for _, a := range r.Alerts() {
 		fmt.Fprintf(b, "| `%s` | %s | %s | %s |\n", a.Name, a.Severity, a.When, after(a.For))
+	}
+	if needsDoctor(r) && len(r.Alerts()) == 0 {
+		b.WriteString("\nThis condition has [no alert](monitoring.md#conditions-without-an-alert). Run `redoubt doctor` to find it.\n")
 	}
 	fmt.Fprintf(b, "\n**What applications see:** %s\n\n", r.Impact)
 	for i, step := range r.Steps {

@@ -8,7 +8,6 @@ import (
 // Conditions that `redoubt doctor` finds.
 const (
 	EtcdMisconfigured    = "EtcdMisconfigured"
-	BucketUnsafe         = "BucketUnsafe"
 	HistoryMismatch      = "HistoryMismatch"
 	ShardNotStarted      = "ShardNotStarted"
 	NodesCrowded         = "NodesCrowded"
@@ -58,22 +57,6 @@ var checkRows = []Row{
 			"If other programs use this etcd, move them to another one, and delete their keys.",
 		},
 		Done: "`redoubt doctor` no longer reports it.",
-	},
-	{
-		Code: BucketUnsafe,
-		Area: AreaStore,
-		Levels: []Level{
-			{Severity: Critical, When: "`redoubt doctor` finds that the object store ignores conditional writes, or that a lifecycle rule deletes or archives the log or snapshots."},
-			{Severity: Warning, When: "The test of a conditional write fails, or the store is known not to sync uploads to disk."},
-		},
-		Impact: "Nothing while the nodes keep running. Once an object is lost, a node cannot restart, and restores fail.",
-		Steps: []string{
-			"Do not restart nodes. Their memory may be the only complete copy of the data.",
-			"Remove the lifecycle rule that the message names, or limit it to another prefix. Restore the objects that it has archived.",
-			"If the store ignores conditional writes or does not sync, check any proxy in front of it, or move to a [supported store](operations.md#object-stores). If the test was denied, grant GetObject and PutObject.",
-			"For each cluster, run `redoubt verify --cluster NAME --only storage`. If objects are already missing, continue with [LogIncomplete](#logincomplete).",
-		},
-		Done: "`redoubt doctor` prints `supports conditional writes`, and reports no lifecycle rule.",
 	},
 	{
 		Code: HistoryMismatch,

@@ -4,6 +4,9 @@ import "strconv"
 
 const raiseQuota = "raise etcd-quota in /etc/redoubt/server.yaml, and run `systemctl restart redoubt-server` on one machine at a time."
 
+const killFrozenMember = "If `redoubt status` says that an etcd member is frozen, check its machine for a disk that hangs, and for a lack of memory or CPU time. " +
+	"Then run `kill -9 PID` there, with the process ID in the message. The server restarts the member, which keeps its data."
+
 // etcdRows are the conditions of etcd.
 var etcdRows = []Row{
 	{
@@ -17,7 +20,8 @@ var etcdRows = []Row{
 			"Run `redoubt status` on each server that you can reach. If only one reports this condition, it is cut off and the others still serve: repair its network.",
 			"On each machine that is down, run `systemctl start redoubt-server`. If the servers are running, repair the network between them. " +
 				"Writes resume about three seconds after the quorum.",
-			"If the network works, an etcd process may be frozen or wait for its disk. `ps` shows its state as T or D. Repair the disk, and restart the service on that machine.",
+			killFrozenMember,
+			"If the network works and no member is named, one may be waiting for its disk. Look for I/O errors with `journalctl -k` on each voter, and repair that disk.",
 			"Only if most voters are lost for good, run `redoubt recover --all --force`, as described under [etcd is lost](disaster-recovery.md#etcd-is-lost).",
 		},
 		Done:   "`redoubt status` no longer shows `NoQuorum`, and every cluster accepts a write.",
@@ -71,11 +75,12 @@ var etcdRows = []Row{
 	{
 		Code:   VoterDown,
 		Area:   AreaEtcd,
-		Levels: []Level{{Severity: Warning, When: "A server answers, but its etcd member does not follow a leader."}},
+		Levels: []Level{{Severity: Warning, When: "A server answers, but its etcd member is frozen or does not follow a leader."}},
 		Impact: "Nothing yet. If another voter fails, writes stop in all clusters.",
 		Advice: "Read `journalctl -u redoubt-server` on {machine}, and check its disk and its network.",
 		Steps: []string{
 			"Do not restart the other servers.",
+			killFrozenMember,
 			"On {machine}, run `journalctl -u redoubt-server`, and look for etcd's errors.",
 			"Fix what they name: usually a full or failing disk, or a firewall between the machines.",
 			"If the member does not return by itself, run `redoubt server restart {machine}`. If its disk is broken, [replace the machine](install.md#replace-a-machine).",

@@ -1,11 +1,13 @@
 package condition
 
+var plannedAbsence = "A join or a `redoubt server restart` does not count for up to " + Span(ServerRestartTime) + "."
+
 // machineRows are the conditions of the machines and the control plane.
 var machineRows = []Row{
 	{
 		Code:   MachineDown,
 		Area:   AreaMachines,
-		Levels: []Level{{Severity: Warning, When: "A server does not answer the one that checks. The first " + Span(ServerRestartTime) + " of `redoubt server restart` does not count."}},
+		Levels: []Level{{Severity: Warning, When: "A server does not answer the one that checks. " + plannedAbsence}},
 		Impact: "If the whole machine has failed, its primaries fail over, and clients that use its address must connect to another machine. No acknowledged write is lost. " +
 			"If it is a voter, a second failure would stop writes.",
 		Advice: "Run `systemctl start redoubt-server` on {machine}, or repair its network. If it is lost for good, run `redoubt server remove {machine}`, and join another machine.",
@@ -20,7 +22,7 @@ var machineRows = []Row{
 	{
 		Code:   MachineNotReady,
 		Area:   AreaMachines,
-		Levels: []Level{{Severity: Warning, When: "A server answers, but reports that it is waiting for something."}},
+		Levels: []Level{{Severity: Warning, When: "A server answers, but reports that it is waiting for something. " + plannedAbsence}},
 		Impact: "Usually nothing, because running nodes continue. The machine may be unable to start nodes or to serve the API.",
 		Advice: "If that lasts, read `journalctl -u redoubt-server` on {machine}.",
 		Steps: []string{

@@ -87,12 +87,13 @@ var nodeRows = []Row{
 	{
 		Code:   ScriptBlocksNode,
 		Area:   AreaNodes,
-		Levels: []Level{{Severity: Critical, When: "A node reports a script or function that is still running and blocks it."}},
+		Levels: []Level{{Severity: Critical, When: "A script or function has blocked a node for 5 s, or for `busy-reply-threshold` if that is shorter."}},
 		Impact: "The node's other clients wait, or get `-BUSY`.",
 		Steps: []string{
 			"Run `redoubt status --cluster {cluster}`, which names the script, its node and its client.",
 			"Send `SCRIPT KILL` to that node, or `FUNCTION KILL` for a function. The script's writes are rolled back.",
 			"If `busy-reply-threshold` is 0, the node does not accept those commands. Run `redoubt failover --cluster {cluster}` instead.",
+			killStuckPrimary,
 			"Fix the script. To stop such scripts automatically, set `script-time-limit` in the cluster's [parameter group](operations.md#change-a-clusters-parameters).",
 		},
 		Done: "`redoubt status` no longer shows `ScriptBlocksNode`.",
@@ -120,7 +121,7 @@ var nodeRows = []Row{
 		Advice: "Make sure that every machine can reach the bucket and use the cluster's master key.",
 		Steps: []string{
 			"Do not restart nodes. Run `redoubt status --cluster {cluster}`, which shows what the node is waiting for.",
-			"If that is the bucket, [restore access to it](#bucketunreachable).",
+			"If that is the bucket, [restore access to it](#bucketunreachable). If a data key in it is damaged, follow [StorageDamaged](#storagedamaged).",
 			"If it is the master key, make sure that every machine can [reach and use it](disaster-recovery.md#the-encryption-key-is-unavailable). The node retries by itself.",
 		},
 		Done:   "`redoubt status` no longer shows `EncryptionBlocked`.",
@@ -136,7 +137,8 @@ var nodeRows = []Row{
 			"Run `redoubt cluster show {cluster}` for the reason, and `redoubt event ls --resource clusters/{cluster}` for what the control plane has tried.",
 			"If no host can hold a node, compare its size with `redoubt host ls`. Join a machine, or ask for less with `redoubt cluster update {cluster} --node-memory SIZE`.",
 			"If a node exits, read `/var/lib/redoubt-server/agent/nodes/NODE/log` on its machine. The cause is often an invalid parameter.",
-			"Wait. An accepted change continues by itself, even if its operation has failed.",
+			"If the status is `create-failed`, the creation does not continue by itself. Fix the cause, run `redoubt cluster delete {cluster} --wait`, and create the cluster again.",
+			"Otherwise wait. An accepted change continues by itself, even if its operation has failed.",
 		},
 		Done: "`redoubt cluster ls` shows the cluster as available, or no longer lists a deleted one.",
 	},

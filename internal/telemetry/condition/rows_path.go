@@ -12,6 +12,11 @@ const (
 	FailuresPerMinute = 30
 )
 
+// killStuckPrimary is the last step for a primary that takes no commands.
+const killStuckPrimary = "If the shard has no replica, or the failover fails, check that `redoubt status` reports no problem with the bucket or the stored data. " +
+	"Then find the node's process on its machine with `ss -ltnp`, by the port in `redoubt cluster show {cluster}`, and end it with `kill -9`. " +
+	"The agent restarts the node, which loads its data again. No acknowledged write is lost."
+
 // pathRows are the failures on an application's path to its data.
 var pathRows = []Row{
 	{
@@ -34,13 +39,15 @@ var pathRows = []Row{
 		Area:   AreaNodes,
 		Levels: []Level{{Severity: Critical, When: "A primary has accepted no writes for " + Span(RefusalGrace) + ", and no other condition says why. A standby and an import do not count."}},
 		Impact: "Writes wait, or fail with the error in the condition's message.",
-		Advice: "End a pause with CLIENT UNPAUSE. If the node is stuck, run `redoubt failover --cluster {cluster}`.",
+		Advice: "End a pause with CLIENT UNPAUSE. If the node is stuck, run `redoubt failover --cluster {cluster}`. Without a replica, restart the node as the runbook describes.",
 		Steps: []string{
 			"Run `redoubt status --cluster {cluster}`, and read the cause in the condition's message.",
 			"If clients are paused, find out who sent `CLIENT PAUSE`, and send `CLIENT UNPAUSE` to the primary.",
 			"If the error is `LOGFULL`, writes outpace the uploads to the bucket, or etcd is nearly full. Follow [HeadFilling](#headfilling) or [EtcdSpace](#etcdspace).",
+			"If the message names `client-output-buffer-limit`, raise it in the cluster's [parameter group](operations.md#change-a-clusters-parameters). A size without a unit is in bytes.",
 			"If a slow command blocks the node, wait for its end, and then find its client with `SLOWLOG GET`.",
 			"For any other cause, or a pause that also blocks `CLIENT UNPAUSE`, run `redoubt failover --cluster {cluster}`. With several shards, add `--shard`.",
+			killStuckPrimary,
 		},
 		Done: "`redoubt status` no longer shows `WritesRefused`, and a write succeeds.",
 	},
@@ -88,6 +95,18 @@ var pathRows = []Row{
 		},
 		Done:   "`redoubt status` no longer shows `CertificateInvalid`, and a new client can connect.",
 		ByHand: "Replace the certificate's files. Nodes load them without a restart.",
+	},
+	{
+		Code:   NoLogin,
+		Area:   AreaNodes,
+		Levels: []Level{{Severity: Warning, When: "A cluster's ACL has no user, or all its users are off. That may be deliberate. A standby, a drill and a cluster with inherited users are not checked."}},
+		Impact: "Every login fails with `-WRONGPASS`.",
+		Steps: []string{
+			"Run `redoubt acl show NAME` for the ACL that the message names.",
+			"If the application's user is missing, run `redoubt acl update NAME --user-names USER`. The list replaces the former one.",
+			"If the user is off, run `redoubt user update USER --access-string RULES`, with rules that begin with `on`.",
+		},
+		Done: "`redoubt status` no longer shows `NoLogin`, and a client can log in.",
 	},
 	{
 		Code:   ConnectionsFailing,

@@ -82,6 +82,7 @@ var riskRows = []Row{
 		Area: AreaDisks,
 		Levels: []Level{{Severity: Warning, When: fmt.Sprintf("In %d measurements in a row, which are a few seconds apart, the mean fsync of an etcd member takes at least %s, and %d times as long as on another server. "+
 			"One measurement is enough while requests to etcd time out. Without a faster server, the threshold is %s in %d measurements. "+
+			"A 99th percentile above "+Span(SlowFsync)+" for "+Span(SlowFsyncGrace)+" counts too. "+
 			"`redoubt doctor` also reports a member whose 99th percentile exceeds %s during its check.",
 			SlowSyncRounds, Span(SlowSync), SlowSyncFactor, Span(VerySlowSync), VerySlowSyncRounds, Span(ReviewedFsync))}},
 		Impact: "If the member is etcd's leader, writes to all clusters are slow, and primaries may lose their leases. A slow follower matters once another voter fails.",

@@ -65,9 +65,28 @@ var storageRows = []Row{
 			"Run `redoubt status --cluster {cluster}`, which lists the missing entries and names a suitable node.",
 			"On that node's machine, run `redoubt snapshot create --cluster {cluster} --from-node NODE` to [save its memory](disaster-recovery.md#save-a-nodes-memory). " +
 				"If no node is running, restore the objects from bucket versions or from a copy instead.",
+			"Run `redoubt verify --cluster {cluster} --only storage`, which records the gap. Until then, the restore window still includes moments that cannot be restored.",
 			"When you no longer need the snapshots from before the gap, [remove them](disaster-recovery.md#log-segments-are-missing), so that garbage collection can continue.",
 		},
 		Done: "`redoubt status` no longer shows `LogIncomplete`, which takes up to two minutes.",
+	},
+	{
+		Code: BucketUnsafe,
+		Area: AreaStore,
+		Levels: []Level{
+			{Severity: Critical, When: "A lifecycle rule deletes or archives the log or snapshots. Servers read the rules every hour, if they have the permission. " +
+				"Only `redoubt doctor` finds that the object store ignores conditional writes."},
+			{Severity: Warning, When: "`redoubt doctor` finds that a conditional write fails, or that the store is known not to sync uploads to disk."},
+		},
+		Impact: "Nothing while the nodes keep running. Once an object is lost, a node cannot restart, and restores fail.",
+		Steps: []string{
+			"Do not restart nodes. Their memory may be the only complete copy of the data.",
+			"Remove the lifecycle rule that the message names, or limit it to another prefix. Restore the objects that it has archived.",
+			"If the store ignores conditional writes or does not sync, check any proxy in front of it, or move to a [supported store](operations.md#object-stores). If the test was denied, grant GetObject and PutObject.",
+			"For each cluster, run `redoubt verify --cluster NAME --only storage`. If objects are already missing, continue with [LogIncomplete](#logincomplete).",
+		},
+		Done:   "`redoubt doctor` prints `supports conditional writes`, and reports no lifecycle rule.",
+		ByHand: "Only `redoubt doctor` reads the lifecycle rules, and no alert fires.",
 	},
 	{
 		Code: StorageDamaged,
@@ -135,14 +154,16 @@ var storageRows = []Row{
 		Code: MirrorFailing,
 		Area: AreaStore,
 		Levels: []Level{
-			{Severity: Critical, When: "The mirror reports an error."},
-			{Severity: Warning, When: "The mirror has stopped reporting."},
+			{Severity: Critical, When: "The mirror reports an error, or has not reported for " + Span(MaxMirrorSilence) + "."},
+			{Severity: Warning, When: "The mirror has stopped reporting, or has not begun to within " + Span(RegionReportGrace) + "."},
 		},
 		Impact: "Nothing in the primary region. A standby serves ever older data, and losing the region would lose all writes since the mirror stopped.",
-		Advice: "Check the other region, and the access to its bucket. `redoubt standby status` shows the mirror, which continues by itself.",
+		Advice: "Run `redoubt status` in both regions. Check that exactly one has the primary cluster, and that it can access the other's bucket.",
 		Steps: []string{
 			"Run `redoubt status --cluster {cluster}`, which shows the mirror's error and its lag.",
 			"If the other region has been promoted or rebuilt, **keep applications away from this one**, and see [A region is lost](disaster-recovery.md#a-region-is-lost).",
+			"If the error says that the destination holds another cluster, the mirror cannot continue. Choose which cluster to keep and delete the other, or use another mirror store.",
+			"If this is the standby, and the primary cluster was deleted, no region accepts writes. To continue here, follow [A region is lost](disaster-recovery.md#a-region-is-lost).",
 			"Otherwise restore the other region's bucket, or the network and the credentials for it. The mirror continues by itself.",
 			"If the mirror does not report, check that the primary region has a [control plane](#nocontrolplane), and that Prometheus scrapes it.",
 			"To give the mirror up instead, run `redoubt cluster update {cluster} --mirror-store=`.",
@@ -155,7 +176,7 @@ var storageRows = []Row{
 		Area:   AreaStore,
 		Levels: []Level{{Severity: Warning, When: "The mirror is more than " + Span(MaxMirrorLag) + " behind, and more than twice `segment-age`."}},
 		Impact: "A standby serves older data, and losing the region would lose more writes than usual.",
-		Advice: "Check the network to the other region's bucket. `redoubt standby status` shows the lag.",
+		Advice: "Check the network to the other region's bucket. `redoubt status` shows the lag.",
 		Steps: []string{
 			"Run `redoubt status --cluster {cluster}` twice. If the lag is falling, as after an outage or a bulk load, wait.",
 			"If it shows an error, follow [MirrorFailing](#mirrorfailing). " +
@@ -180,9 +201,10 @@ var storageRows = []Row{
 		ByHand: "The error is `standby_error` in the node's `INFO`.",
 	},
 	{
-		Code:   StandbyUnfit,
-		Area:   AreaStore,
-		Levels: []Level{{Severity: Warning, When: "The regions' reports show that the standby [could not take over](regions.md#fitness)."}},
+		Code: StandbyUnfit,
+		Area: AreaStore,
+		Levels: []Level{{Severity: Warning, When: "The regions' reports show that the standby [could not take over](regions.md#fitness). " +
+			"Or it has been impossible to check for " + Span(RegionReportGrace) + ", for example because a shard has no running node."}},
 		Impact: "Nothing yet. A switchover would be refused, and a promotion could be refused or lose keys.",
 		Advice: "Fix that before you need the standby. `redoubt standby status` shows all findings.",
 		Steps: []string{

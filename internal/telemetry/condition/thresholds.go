@@ -8,7 +8,10 @@ const (
 	EtcdUsedPercent = 50 // of the quota
 	// QuotaPerHead is the least ratio of etcd's quota to the sum of the head limits.
 	QuotaPerHead = 4
-	SlowFsync    = 50 * time.Millisecond // of the 99th percentile, which only the alert can see
+	// The 99th percentile of the fsync times within SlowFsyncWindow may exceed SlowFsync for SlowFsyncGrace.
+	SlowFsync       = 50 * time.Millisecond
+	SlowFsyncWindow = 5 * time.Minute
+	SlowFsyncGrace  = 10 * time.Minute
 
 	// A disk is full below the two WAL files that etcd allocates ahead. It is low below DiskLow, or below both
 	// DiskLowPercent of its size and DiskAmple.
@@ -32,4 +35,8 @@ const (
 	SealingGrace = 25 * time.Second
 	MaxBackupAge = 2 * day
 	MaxMirrorLag = 40 * time.Second
+	// RegionReportGrace is how long a standby or a new mirror may be unchecked before that is a warning.
+	RegionReportGrace = 2 * time.Minute
+	// MaxMirrorSilence is the time after which a mirror that does not report counts as failing.
+	MaxMirrorSilence = 5 * time.Minute
 )

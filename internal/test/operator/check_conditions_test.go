@@ -1,6 +1,7 @@
 package operator
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -15,6 +16,7 @@ import (
 	"github.com/redoubtdb/redoubt/control/wire"
 	"github.com/redoubtdb/redoubt/internal/telemetry/condition"
 	"github.com/redoubtdb/redoubt/internal/test/cluster"
+	"github.com/redoubtdb/redoubt/internal/test/runbooks"
 )
 
 const conditionsCheck check = "a lasting fault shows within a minute, and clears afterwards"
@@ -134,7 +136,7 @@ func (r *region) allClear(h wire.Health, err error) error {
 	if shop, _ := h.OfCluster("shop"); err == nil && (len(left) > 0 || shop != wire.SeverityOK || len(h.Machines) != len(r.machines)) {
 		return fmt.Errorf("%d machines, shop is %s:%s", len(h.Machines), shop, list(left))
 	}
-	return err
+	return cmp.Or(err, runbooks.CheckReady(h))
 }
 
 func list(conditions []wire.Condition) (text string) {

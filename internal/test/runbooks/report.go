@@ -12,27 +12,43 @@ import (
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 )
 
-// AwaitHealthy waits until `redoubt status` reports nothing but warnings with the tolerated codes.
+// AwaitHealthy waits until `redoubt status` reports nothing but warnings with the tolerated codes, and all machines
+// are ready. One that restarts or joins has no condition.
 func AwaitHealthy(t testenv.TB, shell Shell, tolerated ...string) {
 	t.Helper()
 	await(t, "health is ok", func() error {
-		all, err := status(t, shell)
+		h, err := readHealth(t, shell)
+		all := h.Conditions
 		if slices.ContainsFunc(all, func(c wire.Condition) bool {
 			return c.Severity != wire.SeverityWarning || !slices.Contains(tolerated, c.Code)
 		}) {
 			return fmt.Errorf("the conditions are:%s", list(all))
 		}
-		return err
+		return cmp.Or(err, CheckReady(h))
 	})
 }
 
+// CheckReady returns an error unless all machines are ready.
+func CheckReady(h wire.Health) error {
+	for _, m := range h.Machines {
+		if m.Status != "ready" {
+			return fmt.Errorf("server %s is %s", m.Name, m.Status)
+		}
+	}
+	return nil
+}
+
 func status(t testenv.TB, shell Shell) ([]wire.Condition, error) {
-	var h wire.Health
+	h, err := readHealth(t, shell)
+	return h.Conditions, err
+}
+
+func readHealth(t testenv.TB, shell Shell) (h wire.Health, _ error) {
 	out, code := cluster.Run(t, shell("status", "--json"))
 	if code != 0 || json.Unmarshal([]byte(out), &h) != nil || h.Checked.IsZero() {
-		return nil, fmt.Errorf("status has exited with %d:\n%s", code, out)
+		return h, fmt.Errorf("status has exited with %d:\n%s", code, out)
 	}
-	return h.Conditions, nil
+	return h, nil
 }
 
 // findings returns doctor's problems and warnings as conditions.

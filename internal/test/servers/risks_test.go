@@ -127,7 +127,7 @@ func (s *riskSite) shows(read func(context.Context) (wire.Health, error), patter
 		}
 		text = strings.Join(conditionLines(h), "\n")
 		lacks := func(pattern string) bool { return !regexp.MustCompile("(?m)^" + pattern).MatchString(text) }
-		if len(h.Machines) == 0 || len(patterns) == 0 && text != "" || slices.ContainsFunc(patterns, lacks) || !lacks("(Machine|Voter)Down") {
+		if len(h.Machines) == 0 || len(patterns) == 0 && h.State != wire.SeverityOK || slices.ContainsFunc(patterns, lacks) || !lacks("(Machine|Voter)Down") {
 			return fmt.Errorf("they are:\n%s", text)
 		}
 		return nil

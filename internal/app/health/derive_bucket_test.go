@@ -1,0 +1,44 @@
+package health
+
+import (
+	"testing"
+	"time"
+)
+
+// afterOutage makes the last check report the primary's outage, which a successful request has ended since.
+func (f *fixture) afterOutage() *fixture {
+	f.primary.Vitals.StoreError = "x"
+	f.lasting(time.Minute)
+	f.primary.Vitals.StoreError = ""
+	return f
+}
+
+var _ = register([]deriveCase{
+	{"only reads succeed", "critical BucketUnreachable shop", func(f *fixture) { f.afterOutage().shard.SealedAt = now.Add(-30 * time.Second) }},
+	{"requests fail again", "critical BucketUnreachable shop", func(f *fixture) { f.afterOutage().storeFails(time.Second) }},
+	{"uploads fail between reads", "critical BucketUnreachable shop", func(f *fixture) { f.storeFails(time.Second); f.shard.SealedAt = now.Add(-30 * time.Second) }},
+	{"bucket is back", "", func(f *fixture) { f.afterOutage() }},
+	{"outdated registration", "", func(f *fixture) { f.replica.ObjectStorage = "away" }},
+	{"older node's outage", "critical BucketUnreachable shop, unknown ReportMissing shop", func(f *fixture) { f.replica.ObjectStorage, f.replica.Answer.Vitals = "away", nil }},
+	{"lifecycle rule", "critical BucketUnsafe shop", func(f *fixture) {
+		for _, m := range f.Installation.Machines[1:] {
+			m.Vitals.HarmfulRules = map[string][]string{"shop": {"expire"}, "deleted": {"other"}}
+		}
+	}},
+})
+
+func TestMessagesOmitTheDetailsOfRequests(t *testing.T) {
+	for _, c := range []struct{ err, want string }{
+		{"timed out\nhttps response error StatusCode: 0, RequestID: , HostID: , canceled\n", "timed out: canceled"},
+		{"StatusCode: 403, RequestID: X4L, HostID: I2+b/o=, api error AccessDenied", "StatusCode: 403, api error AccessDenied"},
+		{"Denied. (the credentials are from /a/aws-credentials: store credentials there)", "Denied."},
+		{"Denied. (the credentials are from /own/file: store credentials there)", "Denied. (the credentials are from /own/file: store credentials there)"},
+		{"It failed.\nTry again", "It failed. Try again"},
+	} {
+		f := healthy()
+		f.cluster.Status.Reason = c.err
+		if got := Derive(f.Facts).Conditions[0].Message; got != c.want {
+			t.Errorf("got %q, want %q", got, c.want)
+		}
+	}
+}

@@ -1,0 +1,57 @@
+package health
+
+import (
+	"context"
+	"slices"
+	"strings"
+
+	"github.com/redoubtdb/redoubt/control/spec"
+	"github.com/redoubtdb/redoubt/control/store"
+	"github.com/redoubtdb/redoubt/internal/telemetry/condition"
+)
+
+// readLockedACLs returns the ACLs that have no enabled user. Probes do not log in, and so cannot find that.
+func readLockedACLs(ctx context.Context, resources *store.Store) (map[string]bool, error) {
+	acls, err := resources.ACLs.All(ctx)
+	if err != nil {
+		return nil, err
+	}
+	users, err := resources.Users.All(ctx)
+	if err != nil {
+		return nil, err
+	}
+	off, locked := map[string]bool{}, map[string]bool{}
+	for _, u := range users {
+		off[u.Spec.Name] = !enables(u.Spec.AccessString)
+	}
+	for _, acl := range acls {
+		locked[acl.Spec.Name] = !slices.ContainsFunc(acl.Spec.UserNames, func(name string) bool { return !off[name] })
+	}
+	return locked, nil
+}
+
+// enables reports whether ACL rules leave a new user turned on.
+func enables(rules string) (on bool) {
+	for rule := range strings.FieldsSeq(strings.ToLower(rules)) {
+		if rule == "on" || rule == "off" || rule == "reset" {
+			on = rule == "on"
+		}
+	}
+	return on
+}
+
+// inheritsUsers reports whether a cluster may have users from its source, which its ACL does not list.
+func (c Cluster) inheritsUsers() bool {
+	r := c.Status.Region
+	return c.Spec.Drill || r != nil && (r.Role == spec.RoleStandby || slices.ContainsFunc(r.Inherited, func(key string) bool {
+		name, isUser := strings.CutPrefix(key, "users/")
+		return isUser && !slices.Contains(r.RemovedUsers, name)
+	}))
+}
+
+func (s subject) checkLogins(c Cluster) {
+	if c.LockedACL && !c.inheritsUsers() {
+		s.advise(condition.NoLogin, warning, "the cluster's ACL "+c.Spec.ACLName+" has no enabled user, so no client can log in",
+			"Add the application's user with `redoubt acl update "+c.Spec.ACLName+" --user-names NAME`, and check that its access string begins with on.")
+	}
+}
