@@ -83,9 +83,9 @@ func describeMachines(ctx context.Context, etcd clientv3.KV, peers peer.Client, 
 		Machines: make([]health.Machine, len(s.Machines)),
 	}
 	var all sync.WaitGroup
-	var restarting []string
+	var transitions map[string]roster.Transition
 	if quorum {
-		all.Go(func() { restarting = restartingMachines(ctx, etcd) })
+		all.Go(func() { transitions = readTransitions(ctx, etcd) })
 	}
 	for i, m := range s.Machines {
 		status := s.Statuses[m.ID]
@@ -102,7 +102,7 @@ func describeMachines(ctx context.Context, etcd clientv3.KV, peers peer.Client, 
 	}
 	all.Wait()
 	for i, m := range s.Machines {
-		in.Machines[i].Restarting = slices.Contains(restarting, m.ID)
+		in.Machines[i].Restarting, in.Machines[i].Joining = transitions[m.ID] == roster.Restarting, transitions[m.ID] == roster.Joining
 	}
 	return in
 }

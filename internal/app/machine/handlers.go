@@ -94,6 +94,7 @@ func (s *supervisor) admit(ctx context.Context, r peer.JoinRequest) (w peer.Welc
 	if spec.CompareEngines(r.Version, node.Version()) < 0 {
 		return w, roster.Refusef("this machine has Redoubt %s, and server %s has %s: install that version or a later one", r.Version, s.self.Name, node.Version())
 	}
+	s.announceJoin(ctx, r.Machine)
 	if err := roster.Register(ctx, s.etcd, r.Machine); err != nil {
 		return w, err
 	}

@@ -231,7 +231,7 @@ func (in *Installation) Restart(ctx context.Context, name string) (status roster
 		if !s.Up(m) {
 			return fmt.Errorf("server %s does not answer: run `systemctl restart redoubt-server` on that machine", name)
 		}
-		if _, err := peer.Restart.Call(ctx, in.peers, m, peer.None{}); err != nil {
+		if err := in.requestRestart(ctx, m, s.Statuses[m.ID]); err != nil {
 			return err
 		}
 		status, err = in.await(ctx, m, s.Statuses[m.ID].Started)

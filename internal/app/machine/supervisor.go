@@ -200,14 +200,13 @@ func (s *supervisor) run(ctx context.Context) error {
 
 // repeat runs a task while etcd has a quorum, and logs each new error.
 func (s *supervisor) repeat(ctx context.Context, every time.Duration, failure string, task func(context.Context) error) {
-	for last := ""; backoff.Sleep(ctx, every) == nil; {
+	for logged := (loggedErrors{}); backoff.Sleep(ctx, every) == nil; {
 		if !s.status.Load().Quorum {
 			continue
 		}
 		if err := task(ctx); err == nil {
-			last = ""
-		} else if ctx.Err() == nil && err.Error() != last {
-			last = err.Error()
+			clear(logged)
+		} else if ctx.Err() == nil && logged.add(err, time.Now()) {
 			s.log.Warn(failure, "err", err)
 		}
 	}
@@ -242,7 +241,8 @@ func (s *supervisor) publish(status roster.Status, problem error) {
 	if stopped := s.rollout.Load(); stopped != nil && *stopped != nil {
 		status.Rollout = (*stopped).Error()
 	}
-	if was := s.status.Swap(&status); was == nil || was.Problem != status.Problem {
+	s.meter.readiness.note(status, time.Now())
+	if was := s.status.Swap(&status); was == nil || causeOf(was.Problem) != causeOf(status.Problem) {
 		s.log.Info("server status", "server", s.self.Name, "status", cmp.Or(status.Problem, "ready"))
 	}
 	s.cfg.Report(problem)

@@ -6,7 +6,6 @@ import (
 	"io/fs"
 	"os"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -34,7 +33,8 @@ const (
 
 // meter measures a machine in the background, so that a disk or bucket that hangs delays no answer.
 type meter struct {
-	prober probe.Prober
+	prober    probe.Prober
+	readiness readinessMeter
 
 	mu       sync.Mutex
 	last     health.Vitals
@@ -55,7 +55,7 @@ func (m *meter) handle(server *peer.Server, dir home.Dir) {
 		}
 		m.last.Age = time.Since(m.measured)
 		m.last.Time, m.last.BucketClock = time.Now(), m.bucketClock.offset()
-		m.last.Probes = m.prober.Report()
+		m.last.Probes, m.last.Readiness = m.prober.Report(), m.readiness.report(time.Now())
 		return new(m.last), nil
 	})
 	peer.EtcdMetrics.Handle(server, func(ctx context.Context, _ peer.None) (peer.Metrics, error) {
@@ -83,10 +83,16 @@ func (m *meter) watchMachine(ctx context.Context, dir home.Dir, local member.Loc
 // which a slow disk would delay.
 func (m *meter) watchChildren(ctx context.Context, dir home.Dir) {
 	var disk syncMeter
+	var tail syncTail
 	var running []health.SnapshotProcess
 	snapshots := snapshotWatch{proc: os.DirFS("/proc")}
 	for scanned := (time.Time{}); ctx.Err() == nil; _ = backoff.Sleep(ctx, measureEvery) {
-		page, _ := member.MetricsPage(ctx, dir) // the machine's status reports a member that should run
+		page, err := member.MetricsPage(ctx, dir)
+		frozen := 0
+		// A full backlog gives EAGAIN. The machine's status reports a member that does not run at all.
+		if errors.Is(err, context.DeadlineExceeded) || errors.Is(err, unix.EAGAIN) {
+			frozen = childPID(dir, etcdProcess)
+		}
 		if len(running) > 0 || time.Since(scanned) >= scanEvery {
 			scanned = time.Now()
 			running = snapshots.observe(childPID(dir, controlProcess), scanned)
@@ -94,6 +100,7 @@ func (m *meter) watchChildren(ctx context.Context, dir home.Dir) {
 		m.mu.Lock()
 		m.last.Syncs, m.last.EtcdHasLeader, m.last.Snapshots = disk.observe(page), metricValue(page, "etcd_server_has_leader") == 1, running
 		m.synced = disk.measured
+		m.last.FrozenEtcd, m.last.SlowSyncsFor = frozen, tail.observe(page, time.Now())
 		m.mu.Unlock()
 	}
 }
@@ -116,7 +123,7 @@ func (m *meter) noteHeartbeat(err error) {
 	if m.last.HeartbeatError == "" {
 		m.refused = time.Now()
 	}
-	m.last.HeartbeatError, m.last.HeartbeatFailingFor = strings.ReplaceAll(err.Error(), "\n", ": "), time.Since(m.refused)
+	m.last.HeartbeatError, m.last.HeartbeatFailingFor = err.Error(), time.Since(m.refused)
 }
 
 // watchBucket calls read until ctx ends.

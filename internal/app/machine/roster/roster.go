@@ -9,7 +9,7 @@
 //	removed/<id>            the tombstone of a machine that was removed
 //	tokens/<sha256>         the expiry time of a join token
 //	health                  the last result of package health
-//	restarting/<id>         present during a planned restart of a machine; it has a lease
+//	restarting/<id>         present during a planned restart or the join of a machine; it has a lease
 //	lock                    held during a membership change, restart or defragmentation
 package roster
 
