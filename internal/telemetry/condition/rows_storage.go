@@ -66,6 +66,7 @@ var storageRows = []Row{
 			"On that node's machine, run `redoubt snapshot create --cluster {cluster} --from-node NODE` to [save its memory](disaster-recovery.md#save-a-nodes-memory). " +
 				"If no node is running, restore the objects from bucket versions or from a copy instead.",
 			"Run `redoubt verify --cluster {cluster} --only storage`, which records the gap. Until then, the restore window still includes moments that cannot be restored.",
+			"If the whole bucket was emptied, also [restart the cluster](disaster-recovery.md#if-the-whole-bucket-was-emptied) once the condition has ended.",
 			"When you no longer need the snapshots from before the gap, [remove them](disaster-recovery.md#log-segments-are-missing), so that garbage collection can continue.",
 		},
 		Done: "`redoubt status` no longer shows `LogIncomplete`, which takes up to two minutes.",
@@ -163,7 +164,7 @@ var storageRows = []Row{
 			"Run `redoubt status --cluster {cluster}`, which shows the mirror's error and its lag.",
 			"If the other region has been promoted or rebuilt, **keep applications away from this one**, and see [A region is lost](disaster-recovery.md#a-region-is-lost).",
 			"If the error says that the destination holds another cluster, the mirror cannot continue. Choose which cluster to keep and delete the other, or use another mirror store.",
-			"If this is the standby, and the primary cluster was deleted, no region accepts writes. To continue here, follow [A region is lost](disaster-recovery.md#a-region-is-lost).",
+			"If this is the standby, and the primary cluster was deleted, no region accepts writes. See [If the primary was deleted](regions.md#if-the-primary-was-deleted).",
 			"Otherwise restore the other region's bucket, or the network and the credentials for it. The mirror continues by itself.",
 			"If the mirror does not report, check that the primary region has a [control plane](#nocontrolplane), and that Prometheus scrapes it.",
 			"To give the mirror up instead, run `redoubt cluster update {cluster} --mirror-store=`.",
