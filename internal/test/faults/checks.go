@@ -4,10 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
 	"github.com/redoubtdb/redoubt/internal/test/faults/audit"
+	"github.com/redoubtdb/redoubt/internal/test/faults/workload"
 )
 
 // healthyWithin bounds how long a healed cluster may take to be well, and a node
@@ -20,26 +22,30 @@ func (r *round) check(ctx context.Context) error {
 	steps := []struct {
 		name string
 		run  func(context.Context) error
+		// settled: the check needs every slot to have an owner, and no move to be under way.
+		settled bool
 	}{
-		{"moves", r.checkMoves},
-		{"ownership", r.checkOwnership},
-		{"histories", r.checkHistories},
-		{"one primary", r.checkOnePrimary},
-		{"digests", r.checkDigests},
-		{"log", r.checkLog},
-		{"snapshot", r.checkSnapshot},
-		{"verification", r.checkVerified},
-		{"removed shards", r.checkRemoved},
-		{"restart", r.checkRestart},
-		{"newer format", r.checkNewerFormat},
+		{"moves", r.checkMoves, true},
+		{"ownership", r.checkOwnership, true},
+		{"histories", r.checkHistories, false},
+		{"one primary", r.checkOnePrimary, false},
+		{"digests", r.checkDigests, true},
+		{"log", r.checkLog, true},
+		{"snapshot", r.checkSnapshot, true},
+		{"verification", r.checkVerified, true},
+		{"removed shards", r.checkRemoved, true},
+		{"restart", r.checkRestart, true},
+		{"newer format", r.checkNewerFormat, true},
 	}
 	var errs []error
 	for _, s := range steps {
-		if r.shards > 0 && r.violated() {
-			break // slots may have no owner, or still be moving
+		// Slowness must not hide a lost write. After any other violation, the round has its result.
+		if r.shards > 0 && r.violated() && (s.settled || !r.timedOut()) {
+			continue
 		}
 		r.journal.detail("checking %s", s.name)
 		if err := s.run(ctx); err != nil {
+			r.journal.detail("%s not fully checked: %v", s.name, err)
 			errs = append(errs, fmt.Errorf("check %s: %w", s.name, err))
 		}
 	}
@@ -51,19 +57,28 @@ func (r *round) violated() bool {
 	return len(kept) > 0
 }
 
+// timedOut reports whether the cluster has been too slow, and has done nothing else wrong so far.
+func (r *round) timedOut() bool {
+	kept, _ := r.env.List()
+	return len(kept) > 0 && !slices.ContainsFunc(kept, func(v violation) bool { return v.Workload != slowRecovery })
+}
+
 // checkHistories has every workload judge what its clients recorded.
 func (r *round) checkHistories(ctx context.Context) error {
+	if r.timedOut() { // the cluster may never answer again
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, 3*healthyWithin)
+		defer cancel()
+	}
 	var errs []error
 	for _, w := range r.loads {
 		c := r.env.NewClient()
-		if !c.Connect(ctx) {
-			return context.Cause(ctx)
-		}
-		if err := w.Check(ctx, c); err != nil {
-			errs = append(errs, err)
-		}
+		c.Connect(ctx) // if it cannot, Check judges what it can and says so
+		err := w.Check(ctx, c)
 		c.Close()
-		r.result.Operations[w.Name()] = w.Operations()
+		if errs = append(errs, err); err == nil || errors.Is(err, workload.ErrNotReadBack) {
+			r.result.Operations[w.Name()] = w.Operations()
+		}
 	}
 	return errors.Join(errs...)
 }

@@ -2,6 +2,7 @@ package workload
 
 import (
 	"context"
+	"errors"
 	"strconv"
 	"sync/atomic"
 )
@@ -192,8 +193,5 @@ func (w *Bank) balanced(bank string, r Result, what string) (value bankValue, ok
 // Check judges every bank as a whole.
 func (w *Bank) Check(ctx context.Context, c *Client) error {
 	err := w.ops.readBack(ctx, c, func(bank string) Result { return w.audit(c, bank) })
-	if err != nil {
-		return err
-	}
-	return w.ops.checkKeys(ctx, w.env, w.Name(), bankModel)
+	return errors.Join(err, w.ops.checkKeys(ctx, w.env, w.Name(), bankModel))
 }

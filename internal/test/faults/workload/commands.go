@@ -2,6 +2,7 @@ package workload
 
 import (
 	"context"
+	"errors"
 	"fmt"
 )
 
@@ -56,10 +57,7 @@ func (w *Commands) Run(ctx context.Context, _ int, c *Client) {
 // Check judges every key on its own.
 func (w *Commands) Check(ctx context.Context, c *Client) error {
 	err := w.ops.readBack(ctx, c, func(key string) Result { return w.ops.send(w, c, key, false, w.kind.all(key)) })
-	if err != nil {
-		return err
-	}
-	return w.ops.checkKeys(ctx, w.env, w.Name(), tableModel)
+	return errors.Join(err, w.ops.checkKeys(ctx, w.env, w.Name(), tableModel))
 }
 
 // send sends a command, or several in one transaction, and notes the answer for

@@ -2,6 +2,7 @@ package workload
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
@@ -19,7 +20,7 @@ func (o *operations) checkKeys(ctx context.Context, env *Env, workload string, m
 	defer o.mu.Unlock()
 	var undecided []string
 	for _, k := range keys {
-		if ctx.Err() != nil {
+		if errors.Is(ctx.Err(), context.Canceled) { // a deadline only bounds the wait for servers
 			return ctx.Err()
 		}
 		switch porcupine.CheckOperationsTimeout(model, o.byKey[k], checkTimeout) {

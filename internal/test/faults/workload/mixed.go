@@ -2,6 +2,7 @@ package workload
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"sync"
@@ -144,20 +145,16 @@ func (w *Mixed) agreed(group string, r Result, what string) (value mixedValue, o
 // Check judges every group as a whole, and its log, list and set write by write.
 func (w *Mixed) Check(ctx context.Context, c *Client) error {
 	err := w.ops.readBack(ctx, c, func(group string) Result { return w.read(c, group) })
-	if err != nil {
-		return err
-	}
 	for part, command := range map[string][]any{
 		":log":  Cmd("GETRANGE", 0, -1),
 		":list": Cmd("LRANGE", 0, -1),
 		":set":  Cmd("SMEMBERS"),
 	} {
-		err = w.ops.readBack(ctx, c, func(group string) Result { return w.readTags(c, group, part, command) })
-		if err != nil {
-			return err
+		if err == nil {
+			err = w.ops.readBack(ctx, c, func(group string) Result { return w.readTags(c, group, part, command) })
 		}
 	}
-	return w.ops.checkKeys(ctx, w.env, w.Name(), mixedModel)
+	return errors.Join(err, w.ops.checkKeys(ctx, w.env, w.Name(), mixedModel))
 }
 
 // readTags compares a part that holds the tags of all writes with what became of them.

@@ -3,6 +3,7 @@ package workload
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"sync"
@@ -87,13 +88,16 @@ func (o *operations) keys() []string {
 	return keys
 }
 
+// ErrNotReadBack means that a history was judged without the final state of its keys.
+var ErrNotReadBack = errors.New("not read back")
+
 // readBack has read note what every key holds in the end: what was lost after
 // the last client looked would else go unnoticed.
 func (o *operations) readBack(ctx context.Context, c *Client, read func(key string) Result) error {
 	for _, key := range o.keys() {
 		for r := read(key); r.Outcome != Done; r = read(key) {
 			if !c.Connect(ctx) || !c.Think(ctx) {
-				return fmt.Errorf("read %s back: %w (last: %v)", key, ctx.Err(), r.Err)
+				return fmt.Errorf("%s was %w: %w (last: %v)", key, ErrNotReadBack, ctx.Err(), r.Err)
 			}
 		}
 	}

@@ -2,6 +2,7 @@ package workload
 
 import (
 	"context"
+	"errors"
 	"fmt"
 )
 
@@ -144,8 +145,5 @@ func (w *Queues) Check(ctx context.Context, c *Client) error {
 		}
 		return r
 	})
-	if err != nil {
-		return err
-	}
-	return w.ops.checkKeys(ctx, w.env, w.Name(), tableModel)
+	return errors.Join(err, w.ops.checkKeys(ctx, w.env, w.Name(), tableModel))
 }

@@ -2,6 +2,7 @@ package workload
 
 import (
 	"context"
+	"errors"
 	"fmt"
 
 	"github.com/anishathalye/porcupine"
@@ -86,10 +87,7 @@ func (w *Registers) compareAndSet(c *Client, key, value string) {
 // Check judges every register on its own.
 func (w *Registers) Check(ctx context.Context, c *Client) error {
 	err := w.ops.readBack(ctx, c, func(key string) Result { return w.get(c, key) })
-	if err != nil {
-		return err
-	}
-	return w.ops.checkKeys(ctx, w.env, w.Name(), registerModel)
+	return errors.Join(err, w.ops.checkKeys(ctx, w.env, w.Name(), registerModel))
 }
 
 // registerModel is a string that is "" while it does not exist. The output of an

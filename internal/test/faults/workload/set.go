@@ -1,6 +1,9 @@
 package workload
 
-import "context"
+import (
+	"context"
+	"errors"
+)
 
 // Sets reads and writes two sets of a few members: SADD, SREM, SMOVE, SPOP,
 // SISMEMBER, SMISMEMBER, SMEMBERS, SCARD, SRANDMEMBER, SUNION, SINTER.
@@ -137,8 +140,5 @@ func (w *Sets) readBoth(c *Client, pair string) Result {
 // Check judges every pair of sets on its own.
 func (w *Sets) Check(ctx context.Context, c *Client) error {
 	err := w.ops.readBack(ctx, c, func(pair string) Result { return w.readBoth(c, pair) })
-	if err != nil {
-		return err
-	}
-	return w.ops.checkKeys(ctx, w.env, w.Name(), setModel)
+	return errors.Join(err, w.ops.checkKeys(ctx, w.env, w.Name(), setModel))
 }

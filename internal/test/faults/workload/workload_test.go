@@ -120,3 +120,19 @@ func TestAuditReplica(t *testing.T) {
 		t.Errorf("looked at %v, want generations 2 and 3", seen)
 	}
 }
+
+func TestHistoryIsJudgedWithoutAServer(t *testing.T) {
+	server := testenv.StartRedis(t)
+	env := newEnv(Target{"node-0", newLiar(t, server.Addr, asPrimary)})
+	w, c := NewRegisters(env), env.NewClient()
+	expect(t, connected(t, server.Addr).Write("SET", "k", "written by no client"), Done, "OK")
+	for c.Connect(t.Context()) && w.get(c, "k").Outcome != Done {
+	}
+	c.Close()
+	expired, cancel := context.WithTimeout(t.Context(), 0)
+	defer cancel()
+	if err := w.Check(expired, c); !errors.Is(err, ErrNotReadBack) {
+		t.Errorf("the check ended with %v", err)
+	}
+	expectFound(t, env, "no order of the")
+}
