@@ -8,6 +8,7 @@ import (
 
 	"github.com/redoubtdb/redoubt/control/reconcile"
 	"github.com/redoubtdb/redoubt/etcdfence"
+	"github.com/redoubtdb/redoubt/internal/storage/bucketclock"
 	"github.com/redoubtdb/redoubt/snapshot"
 )
 
@@ -67,6 +68,9 @@ func (w *Worker) collectRemoved(ctx context.Context, cluster string, t *etcdfenc
 	heads := w.history(cluster, store, nil).Heads(shardTimeout)
 	plan, err := repo.PlanRemoved(ctx, snapshot.GCOptions{Retention: keep, Grace: w.grace, Removed: snapshot.RemovedShards(t, heads)})
 	if err != nil || plan.Objects() == 0 {
+		return err
+	}
+	if err := bucketclock.CheckCleanUp(ctx, store, plan.CreatedAt); err != nil {
 		return err
 	}
 	if err := w.ownership(store, cluster, firstShard).Check(ctx); err != nil {

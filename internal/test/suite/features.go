@@ -73,7 +73,7 @@ var features = []feature{
 	},
 	{
 		name:    "redoubt server",
-		sources: `internal/app/machine/ internal/app/childexit/ control/agent/ cmd/internal/cli/machinecmd/ cmd/internal/cli/servercmd/`,
+		sources: `internal/app/machine/ internal/storage/bucketclock/ internal/app/childexit/ control/agent/ cmd/internal/cli/machinecmd/ cmd/internal/cli/servercmd/`,
 		tests:   `test/(servers|operator)/|installed`,
 	},
 	{

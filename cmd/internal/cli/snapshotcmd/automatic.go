@@ -18,6 +18,7 @@ import (
 	"github.com/redoubtdb/redoubt/control/reconcile"
 	"github.com/redoubtdb/redoubt/internal/base/bytesize"
 	"github.com/redoubtdb/redoubt/internal/base/priority"
+	"github.com/redoubtdb/redoubt/internal/storage/bucketclock"
 	"github.com/redoubtdb/redoubt/node"
 	"github.com/redoubtdb/redoubt/snapshot"
 )
@@ -140,6 +141,9 @@ func cleanUpAutomatic(ctx context.Context, s *target.Session, repo *snapshot.Rep
 			err = spareListedFiles(ctx, s, plan)
 		}
 		if err == nil && plan.Objects() > 0 {
+			if err := bucketclock.CheckCleanUp(ctx, s.Store, plan.CreatedAt); err != nil {
+				return err
+			}
 			_, err = repo.RunGC(ctx, plan, nil)
 		}
 		return err

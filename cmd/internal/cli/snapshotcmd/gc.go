@@ -17,6 +17,7 @@ import (
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/app/admin"
 	"github.com/redoubtdb/redoubt/internal/storage/autosnap"
+	"github.com/redoubtdb/redoubt/internal/storage/bucketclock"
 	"github.com/redoubtdb/redoubt/internal/storage/clusterlog"
 	"github.com/redoubtdb/redoubt/snapshot"
 )
@@ -108,6 +109,9 @@ func collectGarbage(cmd *cobra.Command, s *target.Session, o snapshot.GCOptions,
 		return err
 	}
 	if r.Managed, err = spareClaimed(ctx, s, r.Plan); err != nil || r.DryRun || r.Plan.Objects() == 0 {
+		return err
+	}
+	if err := bucketclock.CheckCleanUp(ctx, s.Store, r.Plan.CreatedAt); err != nil {
 		return err
 	}
 	for shard := range o.Heads { // each deletion checks only the session's shard

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
+	"github.com/redoubtdb/redoubt/internal/storage/bucketclock"
 	"github.com/redoubtdb/redoubt/internal/storage/bucketkeys"
 	"github.com/redoubtdb/redoubt/s3segments"
 	"github.com/redoubtdb/redoubt/snapshot"
@@ -62,6 +63,9 @@ func (d *destination) cleanUp(ctx context.Context) error {
 		return err
 	}
 	if err := d.spareBackups(ctx, plan); err != nil || plan.Objects() == 0 {
+		return err
+	}
+	if err := bucketclock.CheckCleanUp(ctx, d.To, plan.CreatedAt); err != nil {
 		return err
 	}
 	if err := d.checkFence(ctx); err != nil {

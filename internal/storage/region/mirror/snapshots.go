@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/redoubtdb/redoubt/internal/storage/bucketclock"
 	"github.com/redoubtdb/redoubt/internal/storage/bucketkeys"
 	"github.com/redoubtdb/redoubt/internal/storage/clusterlog"
 	"github.com/redoubtdb/redoubt/s3segments"
@@ -148,8 +149,8 @@ func (c *snapshotCopier) wanted(ctx context.Context, m *snapshot.Manifest) (bool
 		replaces := m.FromNode && m.CreatedAt.After(bases[0].CreatedAt) // a damaged one, perhaps at the same entry
 		return err == nil && (newest.Position.Seq < part.Position.Seq || replaces && newest.Position == part.Position), err
 	}
-	if c.Retention.expired(m, time.Now()) {
-		return false, nil
+	if now := time.Now(); c.Retention.expired(m, now) {
+		return false, bucketclock.CheckCleanUp(ctx, c.To, now) // the copier does not come back to one that it has skipped
 	}
 	if c.Term > 0 { // it may have come from there before a switchover
 		received, err := openJournal(c.Source.Store).read(ctx, 0)

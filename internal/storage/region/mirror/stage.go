@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/redoubtdb/redoubt/internal/storage/bucketclock"
 	"github.com/redoubtdb/redoubt/internal/storage/bucketkeys"
 	"github.com/redoubtdb/redoubt/s3segments"
 	"github.com/redoubtdb/redoubt/snapshot"
@@ -158,15 +159,19 @@ func (l *logCopier) commitStage(ctx context.Context, st *stage) error {
 // whether a stage may be in use, whose snapshots have files but no manifests yet.
 func (d *destination) dropAbandonedStages(ctx context.Context) (inUse bool, _ error) {
 	var old []string
+	now := time.Now()
 	err := d.To.List(ctx, stagePrefix, func(o s3segments.ObjectInfo) error {
-		inUse = inUse || time.Since(o.LastModified) < stageReuse
-		if time.Since(o.LastModified) > stageAbandoned {
+		inUse = inUse || now.Sub(o.LastModified) < stageReuse
+		if now.Sub(o.LastModified) > stageAbandoned {
 			old = append(old, o.Key)
 		}
 		return nil
 	})
 	if err != nil || len(old) == 0 {
 		return inUse, err
+	}
+	if err := bucketclock.CheckCleanUp(ctx, d.To, now); err != nil {
+		return true, err
 	}
 	return inUse, d.To.Delete(ctx, old...)
 }
