@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"net/http"
 	"strconv"
-	"time"
 
 	"github.com/redoubtdb/redoubt/control/fleet"
 	"github.com/redoubtdb/redoubt/control/spec"
@@ -203,7 +202,7 @@ func (a *API) createToken(r *request) (reply, error) {
 	if err := f.over(&n, false).Err(); err != nil {
 		return reply{}, err
 	}
-	n.Default(time.Now())
+	n.Default(a.tokens.Now())
 	made, err := a.tokens.Create(r.Context(), r.by(), n)
 	if err != nil {
 		return reply{}, err

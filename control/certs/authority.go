@@ -23,7 +23,7 @@ func (i *Issuer) Tend(ctx context.Context, cluster string, generation int64) (re
 		return reconcile.Authority{}, err
 	}
 	stands, err := i.describe(was)
-	if err != nil {
+	if err != nil || !i.Clock.Verdict().Believed() {
 		return stands, err
 	}
 	is, err := i.save(ctx, cluster, was, was.rotated(generation, stands.Signer.NotAfter, i.now(), cmp.Or(i.Overlap, DefaultOverlap)))
@@ -129,6 +129,9 @@ func (i *Issuer) save(ctx context.Context, cluster string, was, is kept) (_ kept
 // complete makes an authority for an empty pair, and wraps its key by the first of Keys.
 func (i *Issuer) complete(ctx context.Context, cluster string, p pair) (pair, error) {
 	if p == (pair{}) {
+		if !i.Clock.Verdict().Believed() {
+			return p, reconcile.ErrClock
+		}
 		// Some clients tell authorities apart by their names alone.
 		made, err := pki.NewAuthority(fmt.Sprintf("Redoubt %s %x", cluster, i.now().UnixMicro()), i.now())
 		if err != nil {

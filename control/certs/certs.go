@@ -25,6 +25,7 @@ import (
 
 	"github.com/redoubtdb/redoubt/control/fleet"
 	"github.com/redoubtdb/redoubt/control/reconcile"
+	"github.com/redoubtdb/redoubt/internal/base/wallclock"
 	"github.com/redoubtdb/redoubt/internal/crypto/keywrap"
 	"github.com/redoubtdb/redoubt/internal/crypto/pki"
 )
@@ -39,10 +40,12 @@ const (
 type Issuer struct {
 	Etcd  *clientv3.Client
 	Fence reconcile.Fence
-	Now   func() time.Time // nil: time.Now
+	Now   func() time.Time // nil: by Clock
 	Keys  *keywrap.Keys    // wrap the authorities' keys; nil: they are plain
 	// Overlap is how long a new authority is trusted before it signs; default DefaultOverlap.
 	Overlap time.Duration
+	// Clock, while it is not believed, stops the creation and rotation of authorities. It may be nil.
+	Clock *wallclock.Clock
 }
 
 var (
@@ -83,5 +86,5 @@ func (i *Issuer) now() time.Time {
 	if i.Now != nil {
 		return i.Now()
 	}
-	return time.Now()
+	return i.Clock.Agreed()
 }

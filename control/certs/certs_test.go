@@ -12,6 +12,7 @@ import (
 	"github.com/redoubtdb/redoubt/control/certs"
 	"github.com/redoubtdb/redoubt/control/fleet"
 	"github.com/redoubtdb/redoubt/control/reconcile"
+	"github.com/redoubtdb/redoubt/internal/test/clocktest"
 	"github.com/redoubtdb/redoubt/internal/test/stores"
 )
 
@@ -91,5 +92,19 @@ func TestIssue(t *testing.T) {
 	must(t, err)
 	if _, err := i.Issue(t.Context(), "new", "n", "127.0.0.1"); !errors.Is(err, reconcile.ErrDeposed) {
 		t.Errorf("deposed, it makes a CA: %v", err)
+	}
+}
+
+func TestWrongClockNeitherCreatesNorRotatesACA(t *testing.T) {
+	clock := clocktest.New(0)
+	i := &certs.Issuer{Etcd: stores.StartEtcd(t, 1, stores.EtcdOptions{}).Client(t), Fence: reconcile.Fence{Key: "absent"}, Clock: clock.Ask(2)}
+	was, err := i.Tend(t.Context(), "shop", 0)
+	must(t, err)
+	clock.Set(time.Until(was.Signer.NotAfter)).Ask(2)
+	if is, err := i.Tend(t.Context(), "shop", 1); err != nil || is.Bundle != was.Bundle {
+		t.Errorf("the bundle has changed, or %v", err)
+	}
+	if _, err := i.Tend(t.Context(), "other", 0); !errors.Is(err, reconcile.ErrClock) {
+		t.Errorf("a new CA: %v", err)
 	}
 }

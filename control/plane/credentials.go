@@ -84,7 +84,7 @@ func (s *credentials) IssueEtcd(ctx context.Context, c *reconcile.Cluster) (*fle
 	if err != nil {
 		return nil, err
 	}
-	made, err := ca.Issue(pki.Request{Name: inEtcd(c).User(), Client: true}, time.Now())
+	made, err := ca.Issue(pki.Request{Name: inEtcd(c).User(), Client: true}, s.Clock.Agreed())
 	if err != nil {
 		return nil, err
 	}

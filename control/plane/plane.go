@@ -31,6 +31,7 @@ import (
 	"github.com/redoubtdb/redoubt/control/store"
 	"github.com/redoubtdb/redoubt/control/token"
 	"github.com/redoubtdb/redoubt/internal/app/recovery/controlstate"
+	"github.com/redoubtdb/redoubt/internal/base/wallclock"
 	"github.com/redoubtdb/redoubt/internal/crypto/keywrap"
 	"github.com/redoubtdb/redoubt/internal/crypto/pki"
 )
@@ -62,6 +63,8 @@ type Config struct {
 	EtcdAuth bool
 	// State keeps a copy of the state in object storage; nil: there is none.
 	State *controlstate.Keeper
+	// Clock is the machine's, which the caller keeps checking; nil: the system's time is believed.
+	Clock *wallclock.Clock
 }
 
 // Plane is one control plane.
@@ -81,16 +84,18 @@ func Open(ctx context.Context, cfg Config) (*Plane, error) {
 	if cfg.Logger == nil {
 		cfg.Logger = slog.New(slog.DiscardHandler)
 	}
-	resources, err := store.Open(ctx, cfg.Etcd, store.Options{})
+	resources, err := store.Open(ctx, cfg.Etcd, store.Options{Now: cfg.Clock.Agreed})
 	if err != nil {
 		return nil, err
 	}
 	if cfg.State != nil && cfg.Metrics != nil {
 		cfg.Metrics.MustRegister(cfg.State.Collectors()...)
 	}
+	cfg.Access.Identities.UseClock(cfg.Clock.Agreed)
 	work := cfg.Backup
 	work.Etcd, work.Logger = cfg.Etcd, cfg.Logger
 	cfg.Backup.Pool = backup.NewPool(cfg.ID, work)
+	cfg.Backup.Pool.Clock = cfg.Clock
 	return &Plane{cfg: cfg, store: resources, fleet: fleet.Open(cfg.Etcd, fleet.Options{Logger: cfg.Logger})}, nil
 }
 
@@ -99,7 +104,7 @@ func (p *Plane) API() *api.API {
 	reader := p.reader()
 	return api.New(api.Config{
 		Data: reader, History: reader, Lost: reader, Restores: reader,
-		Etcd: p.cfg.Etcd, Store: p.store, Tokens: token.Open(p.cfg.Etcd), Hosts: hosts{p.fleet}, Reserved: p.cfg.Reserved, Logger: p.cfg.Logger,
+		Etcd: p.cfg.Etcd, Store: p.store, Tokens: token.OpenAt(p.cfg.Etcd, p.cfg.Clock.Agreed), Hosts: hosts{p.fleet}, Reserved: p.cfg.Reserved, Logger: p.cfg.Logger,
 		Access: p.cfg.Access, Objects: p.cfg.Backup.Store, Keys: p.cfg.Keys, State: p.cfg.State,
 	})
 }
@@ -124,7 +129,8 @@ func (p *Plane) Reconcile(ctx context.Context) error {
 		defer saving.Wait()
 		saving.Go(func() { p.cfg.State.Run(ctx) })
 	}
-	err := reconcile.Lead(ctx, p.cfg.Etcd, p.cfg.ID, p.cfg.TTL, func(ctx context.Context, f reconcile.Fence) error {
+	fit := func() bool { return !p.cfg.Clock.Verdict().Outvoted() }
+	err := reconcile.LeadIfFit(ctx, p.cfg.Etcd, p.cfg.ID, p.cfg.TTL, fit, func(ctx context.Context, f reconcile.Fence) error {
 		p.cfg.Logger.Info("this control plane was elected leader", "id", p.cfg.ID)
 		var chores sync.WaitGroup
 		defer chores.Wait()
@@ -136,6 +142,8 @@ func (p *Plane) Reconcile(ctx context.Context) error {
 		err := p.unlessHalted(ctx, func(ctx context.Context) error { return p.manage(ctx, f) })
 		if ctx.Err() == nil {
 			p.cfg.Logger.Error("the reconciler stopped", "err", err)
+		} else if !fit() {
+			p.cfg.Logger.Warn("this control plane has a wrong clock, and is no longer the leader", "id", p.cfg.ID)
 		}
 		return err
 	})
@@ -151,7 +159,7 @@ func (p *Plane) manage(ctx context.Context, f reconcile.Fence) error {
 	defer all.Wait()
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	issuer := &certs.Issuer{Etcd: p.cfg.Etcd, Fence: f, Keys: p.cfg.Keys, Overlap: p.cfg.CAOverlap}
+	issuer := &certs.Issuer{Etcd: p.cfg.Etcd, Fence: f, Keys: p.cfg.Keys, Overlap: p.cfg.CAOverlap, Clock: p.cfg.Clock}
 	if len(p.cfg.Keys.IDs()) > 0 {
 		all.Go(func() { p.until(ctx, "cannot encrypt the private keys of all certificate authorities", issuer.WrapAll) })
 	}
@@ -183,7 +191,7 @@ func (p *Plane) runRestores(ctx context.Context, f reconcile.Fence) {
 		Etcd: p.cfg.Etcd, Store: p.store, Objects: p.reader(), Dial: primaries.DialShard,
 		Memory: cmp.Or(p.cfg.Access.ChangesMemory, api.DefaultChangesMemory), Logger: p.cfg.Logger,
 	}
-	(&restores.Runner{Service: service, Leader: f.Holds(), Audit: p.cfg.Access.Audit}).Run(ctx)
+	(&restores.Runner{Service: service, Leader: f.Holds(), Audit: p.cfg.Access.Audit, Clock: p.cfg.Clock}).Run(ctx)
 }
 
 // driver is what works for one elected time.
@@ -210,6 +218,6 @@ func (p *Plane) driver(f reconcile.Fence, issuer *certs.Issuer) *reconcile.Drive
 			return ok && !parameter.Runtime
 		},
 		Fenced: func(err error) bool { return errors.Is(err, store.ErrFenced) || errors.Is(err, fleet.ErrFenced) },
-		Policy: p.cfg.Policy, Logger: p.cfg.Logger, Metrics: p.cfg.Metrics, SpreadsSnapshots: true,
+		Policy: p.cfg.Policy, Clock: p.cfg.Clock, Logger: p.cfg.Logger, Metrics: p.cfg.Metrics, SpreadsSnapshots: true,
 	})
 }

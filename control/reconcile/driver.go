@@ -14,6 +14,7 @@ import (
 
 	"github.com/redoubtdb/redoubt/control/internal/jobs"
 	"github.com/redoubtdb/redoubt/control/spec"
+	"github.com/redoubtdb/redoubt/internal/base/wallclock"
 )
 
 // Config is what a Driver works with.
@@ -38,6 +39,8 @@ type Config struct {
 	// Fenced reports whether an error says that another control plane was elected.
 	Fenced func(error) bool
 	Policy Policy
+	// Clock says whether this machine's time may be acted on. Nil: always.
+	Clock *wallclock.Clock
 	// Workers is how many resources are worked on at the same time; default 4.
 	Workers int
 	// Jobs is how much long work is done at the same time; default 2.
@@ -189,6 +192,9 @@ func (d *Driver) work(ctx context.Context) error {
 
 // pass looks at one key. again is how soon to look again; 0: when something changes.
 func (d *Driver) pass(ctx context.Context, key string) (again time.Duration, err error) {
+	if d.cfg.Clock.Verdict() == wallclock.Unchecked {
+		return hurry, nil // the vote takes a few seconds at most
+	}
 	ctx, cancel := context.WithTimeoutCause(ctx, d.cfg.Pass, fmt.Errorf("timed out after %v", d.cfg.Pass))
 	defer cancel()
 	kind, name, _ := strings.Cut(key, "/")

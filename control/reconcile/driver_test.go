@@ -17,12 +17,15 @@ import (
 	"github.com/redoubtdb/redoubt/control/fleet"
 	"github.com/redoubtdb/redoubt/control/spec"
 	"github.com/redoubtdb/redoubt/etcdfence"
+	"github.com/redoubtdb/redoubt/internal/base/wallclock"
 	"github.com/redoubtdb/redoubt/internal/test/bubble"
 )
 
 // world is everything that a Driver works with, over the model, in the time of a
 // synctest bubble.
 type world struct {
+	wallClock *wallclock.Clock
+
 	t  *testing.T
 	mu sync.Mutex
 	*model
@@ -382,7 +385,7 @@ func (w *world) driveWith(s Snapshotter) (d *Driver, stop func() error) {
 	d = New(Config{
 		Store: w, Fleet: worldFleet{w}, Shards: worldShards{w}, Snapshotter: s,
 		AtStart: func(name string) bool { return name == "databases" }, Fenced: func(err error) bool { return errors.Is(err, errDeposedInTest) },
-		Policy: simPolicy, Metrics: w.registry, Resync: w.resync,
+		Policy: simPolicy, Metrics: w.registry, Resync: w.resync, Clock: w.wallClock,
 	})
 	ctx, cancel := context.WithCancel(w.t.Context())
 	done := make(chan error, 1)

@@ -101,7 +101,7 @@ func (d *decider) endpoint() {
 		d.pend("relay %s must switch to the cluster protocol", d.standaloneRelay())
 	case !d.clusterMode && own.PrimaryPort == d.in.Cluster.Spec.Port && len(d.in.Nodes) > 0 && !d.relayedNodes():
 		d.act(SetEndpoint{Why: "the engine does not accept clients forwarded from other hosts"})
-	case own.TLS != nil && (expiring(own.TLS, d.in.Now) || !goodFor(own.TLS, d.endpointAddresses())):
+	case own.TLS != nil && (d.renewalDue(own.TLS) || !goodFor(own.TLS, d.endpointAddresses())):
 		d.act(SetEndpoint{Endpoint: own, Addresses: d.endpointAddresses(), Why: "its certificate is about to expire, or does not cover all hosts"})
 	case len(d.endpointAddresses()) > 0 && d.stale(own.TLS, d.in.Trust.signer(), d.in.Hosts...):
 		d.act(SetEndpoint{Endpoint: own, Addresses: d.endpointAddresses(), Why: otherCertificate})

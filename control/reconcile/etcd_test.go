@@ -20,6 +20,7 @@ func TestEtcd(t *testing.T) {
 	t.Parallel()
 	cli := stores.StartEtcd(t, 1, stores.EtcdOptions{}).Client(t)
 	t.Run("OneLeads", func(t *testing.T) { oneLeads(t, cli) })
+	t.Run("UnfitLeaderResigns", func(t *testing.T) { unfitLeaderResigns(t, cli) })
 	t.Run("Project", func(t *testing.T) { projects(t, cli) })
 	t.Run("CopiesInherit", func(t *testing.T) { copiesInherit(t, cli) })
 	t.Run("Watch", func(t *testing.T) { watches(t, cli) })

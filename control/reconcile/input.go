@@ -7,6 +7,7 @@ import (
 	"github.com/redoubtdb/redoubt/control/spec"
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/app/reshard"
+	"github.com/redoubtdb/redoubt/internal/base/wallclock"
 )
 
 // DefaultHostGrace is Policy's HostGrace.
@@ -178,6 +179,7 @@ func (o Operation) same(p Operation) bool {
 // Input is all that Decide looks at.
 type Input struct {
 	Now     time.Time
+	Clock   wallclock.Verdict // on Now
 	Policy  Policy
 	Cluster Cluster
 	// Applied is what was written for the cluster's nodes, see spec.ClusterStatus.

@@ -134,6 +134,9 @@ func (d *Driver) issueForEndpoint(ctx context.Context, in Input, a SetEndpoint) 
 
 // issue makes a certificate, with its key wrapped for these hosts if they can unwrap it.
 func (d *Driver) issue(ctx context.Context, in Input, hosts []Host, plain func() (*fleet.TLS, error)) (*fleet.TLS, error) {
+	if !d.believesClock() {
+		return nil, ErrClock
+	}
 	t, err := plain()
 	if err != nil {
 		return nil, fmt.Errorf("issue a certificate: %w", err)

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"strconv"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/redoubtdb/redoubt/internal/base/child"
@@ -137,9 +138,15 @@ func ParseFence(text string) (f Fence, err error) {
 // its own, which is for people. An error of lead gives the place to another one and
 // begins anew, but for ctx's.
 func Lead(ctx context.Context, cli *clientv3.Client, id string, ttl time.Duration, lead func(ctx context.Context, f Fence) error) error {
+	return LeadIfFit(ctx, cli, id, ttl, func() bool { return true }, lead)
+}
+
+// LeadIfFit is Lead for a process that resigns while it is not fit, provided that another candidate is. An unfit
+// leader is better than none.
+func LeadIfFit(ctx context.Context, cli *clientv3.Client, id string, ttl time.Duration, fit func() bool, lead func(ctx context.Context, f Fence) error) error {
 	var failed error
 	for {
-		err := leadOnce(ctx, cli, id, ttl, lead)
+		err := leadOnce(ctx, cli, id, ttl, fit, lead)
 		if ctx.Err() != nil {
 			return context.Cause(ctx)
 		}
@@ -154,7 +161,7 @@ func Lead(ctx context.Context, cli *clientv3.Client, id string, ttl time.Duratio
 	}
 }
 
-func leadOnce(ctx context.Context, cli *clientv3.Client, id string, ttl time.Duration, lead func(ctx context.Context, f Fence) error) (err error) {
+func leadOnce(ctx context.Context, cli *clientv3.Client, id string, ttl time.Duration, fit func() bool, lead func(ctx context.Context, f Fence) error) (err error) {
 	session, err := concurrency.NewSession(cli, concurrency.WithTTL(int(ttl.Seconds())), concurrency.WithContext(ctx))
 	if err != nil {
 		return fmt.Errorf("start an etcd session: %w", err)
@@ -166,6 +173,8 @@ func leadOnce(ctx context.Context, cli *clientv3.Client, id string, ttl time.Dur
 		defer cancel()
 		_, _ = cli.Revoke(bye, session.Lease())
 	}()
+	var watching sync.WaitGroup
+	defer watching.Wait()
 	term, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	go func() {
@@ -175,12 +184,15 @@ func leadOnce(ctx context.Context, cli *clientv3.Client, id string, ttl time.Dur
 		case <-term.Done():
 		}
 	}()
-	if _, err := cli.Put(term, fmt.Sprintf("%s%x", restorers, session.Lease()), knowsImports+" "+knowsLiveRestores+" "+knowsShards+" "+knowsMirrors+" "+knowsDefaults+" "+knowsDrills+" "+knowsProtection, clientv3.WithLease(session.Lease())); err != nil {
+	c := &candidacy{cli: cli, lease: session.Lease(), knows: knowsImports + " " + knowsLiveRestores + " " + knowsShards + " " + knowsMirrors + " " + knowsDefaults + " " + knowsDrills + " " + knowsProtection}
+	if err := c.announce(term, fit()); err != nil {
 		return fmt.Errorf("campaign: %w", err)
 	}
+	watching.Go(func() { cancel(c.watch(term, fit)) })
 	e := concurrency.NewElection(session, electionKey)
 	if err := e.Campaign(term, id); err != nil {
 		return fmt.Errorf("campaign: %w", err)
 	}
+	c.elected.Store(true)
 	return lead(term, Fence{Key: e.Key(), CreateRevision: e.Rev()})
 }

@@ -47,7 +47,7 @@ func (d *Driver) startExpiry(c *Cluster, retention time.Duration) {
 	d.jobs.Forget(c.Name, a.Key)
 	d.run(c.Name, a, func(ctx context.Context, _ func(string)) (any, error) {
 		mirrored, err := inventory.Mirrored(ctx, c.Name)
-		if err != nil || len(mirrored) == 0 {
+		if err != nil || len(mirrored) == 0 || !d.mayExpire() {
 			return nil, err
 		}
 		resources, err := d.cfg.Store.Snapshots(ctx)
@@ -58,7 +58,7 @@ func (d *Driver) startExpiry(c *Cluster, retention time.Duration) {
 		if err != nil {
 			return nil, err
 		}
-		before := time.Now().Add(-time.Duration(c.Spec.SnapshotRetentionLimit) * day)
+		before := d.cfg.Clock.Agreed().Add(-time.Duration(c.Spec.SnapshotRetentionLimit) * day)
 		for _, s := range expiredMirrored(mirrored, snapshotsOf(c.Name, resources), past, before) {
 			err = errors.Join(err, d.removeMirrored(ctx, c, s))
 		}

@@ -129,7 +129,7 @@ func (d *Driver) logOf(ctx context.Context, c *Cluster, snapshots []Snapshot, re
 		d.forgetLog(c.Name)
 		return Log{}, Past{}
 	}
-	of := fmt.Sprint(c.Created, retention, slow, c.Status.Region, damage)
+	of := fmt.Sprint(c.Created, retention, slow, c.Status.Region, damage, d.mayExpire())
 	for _, s := range snapshots {
 		of += " " + s.Name
 	}
@@ -148,10 +148,13 @@ func (d *Driver) logOf(ctx context.Context, c *Cluster, snapshots []Snapshot, re
 	}
 	d.startExpiry(c, retention)
 	var past Past
-	if r, ok := d.cfg.Snapshotter.(Restorer); ok && err == nil {
+	if r, ok := d.cfg.Snapshotter.(Restorer); ok && err == nil && d.believesClock() {
 		if past, err = r.Past(ctx, c.Name, retention); err != nil {
 			d.log.Warn("cannot determine the restorable range", "cluster", c.Name, "err", err)
 		}
+	}
+	if !d.mayExpire() {
+		past.Spare = nil // or the pass after a correction would delete by the wrong time
 	}
 	d.mu.Lock()
 	d.logs[c.Name] = seenLog{l, time.Now(), past, of}

@@ -73,7 +73,7 @@ func (d *Driver) decide(ctx context.Context, in Input, unprepared error, l *list
 	if err != nil {
 		return Decision{}, err
 	}
-	in.Now = time.Now()
+	in.Now, in.Clock = time.Now(), d.cfg.Clock.Verdict()
 	in.Assigned, in.Endpoints, in.HoldsEndpoints = view.Assigned, view.Endpoints, d.cfg.Endpoints != nil
 	in.Hosts = d.memory.see(in.Now, view.Hosts, view.Assigned)
 	d.memory.notServing(in.Now, in.Cluster.Name, in.Assigned, in.Nodes)
@@ -170,9 +170,12 @@ func (d *Driver) carryOut(ctx context.Context, c *Cluster, made Decision) error 
 			config := c.Spec
 			d.forgetLog(c.Name) // it may be there before anybody sees that it is made
 			err = d.cfg.Store.RecordSnapshot(ctx, a.Name, spec.SnapshotStatus{
-				Status: spec.Creating, Source: a.Source, CreatedAt: time.Now().UTC(), ClusterName: c.Name, ClusterConfiguration: &config,
+				Status: spec.Creating, Source: a.Source, CreatedAt: d.cfg.Clock.Agreed().UTC(), ClusterName: c.Name, ClusterConfiguration: &config,
 			})
 		case DeleteSnapshot:
+			if !d.mayExpire() {
+				continue
+			}
 			err = d.cfg.Store.DeleteSnapshot(ctx, a.Name)
 		case RetireAuthority:
 			err = d.cfg.Credentials.Retire(ctx, c.Name)

@@ -74,7 +74,11 @@ func (d *Driver) abandon(ctx context.Context, c *Cluster) error {
 
 // unneeded fails while another cluster is still to begin with one's past. It is asked before
 // anything of that is deleted: who restores a cluster may well delete the old one next.
+// It also fails while the clock cannot tell what the retention needs.
 func (d *Driver) unneeded(ctx context.Context, source string) error {
+	if !d.believesClock() {
+		return ErrClock
+	}
 	names, err := d.cfg.Store.Clusters(ctx)
 	if err != nil {
 		return err

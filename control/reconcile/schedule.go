@@ -23,6 +23,9 @@ func (d *decider) snapshots() {
 	if from := d.in.Past.From; !from.IsZero() || d.in.Past.None {
 		d.status.RestorableFrom = from
 	}
+	if !d.in.Clock.Believed() {
+		return
+	}
 	if due := d.due(now); due != "" && !d.snapshotRuns() {
 		name := spec.AutomaticSnapshotName(c.Name, now)
 		if !slices.ContainsFunc(d.in.Snapshots, func(s Snapshot) bool { return s.Name == name }) {
@@ -37,7 +40,7 @@ func (d *decider) due(now time.Time) string {
 	c := &d.in.Cluster.Spec
 	if w, err := spec.ParseDailyWindow(c.SnapshotWindow); err == nil && c.SnapshotRetentionLimit > 0 {
 		begin, inside := opened(w, now)
-		made := slices.ContainsFunc(d.in.Snapshots, func(s Snapshot) bool {
+		made := slices.ContainsFunc(d.pastSnapshots(), func(s Snapshot) bool {
 			return s.Status.Source == spec.Automated && s.Status.Status != spec.Failed && !s.Status.CreatedAt.Before(begin)
 		})
 		switch {
@@ -63,7 +66,7 @@ func (p Policy) tooLong(l Log, slow slowReplays) bool {
 // control plane's own. A restore would replay more and more, and none of the log could go.
 func (d *decider) dayIsOver(now time.Time) bool {
 	last := d.in.Cluster.Created
-	for _, s := range d.in.Snapshots {
+	for _, s := range d.pastSnapshots() {
 		if st := s.Status; st.Status == spec.Available && st.Source != spec.Manual && st.CreatedAt.After(last) {
 			last = st.CreatedAt
 		}
@@ -79,7 +82,7 @@ func (d *decider) dayIsOver(now time.Time) bool {
 const snapshotRetry = 15 * time.Minute
 
 func (d *decider) failedLately(now time.Time) bool {
-	return slices.ContainsFunc(d.in.Snapshots, func(s Snapshot) bool {
+	return slices.ContainsFunc(d.pastSnapshots(), func(s Snapshot) bool {
 		left := s.Status.CreatedAt.Add(snapshotRetry).Sub(now)
 		if s.Status.Status != spec.Failed || s.Status.Source == spec.Manual || left <= 0 {
 			return false

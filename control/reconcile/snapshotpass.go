@@ -19,6 +19,9 @@ func (d *Driver) attemptSnapshot(ctx context.Context, name string, l *lists) (ti
 		return 0, err
 	}
 	in := SnapshotInput{Now: time.Now()}
+	if !d.believesClock() {
+		return hurry, nil // it would misdate a new snapshot, or expire a final one early
+	}
 	for _, s := range all {
 		if s.Name == name {
 			in.Snapshot = s
@@ -62,7 +65,7 @@ func (d *Driver) carryOutSnapshot(ctx context.Context, in SnapshotInput, made Sn
 			return 0, err
 		}
 	}
-	if made.Expire {
+	if made.Expire && d.mayExpire() {
 		return 0, d.cfg.Store.DeleteSnapshot(ctx, name)
 	}
 	if made.Cancel {

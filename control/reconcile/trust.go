@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/control/fleet"
+	"github.com/redoubtdb/redoubt/internal/base/wallclock"
 	"github.com/redoubtdb/redoubt/internal/crypto/pki"
 )
 
@@ -67,13 +68,16 @@ func signedBy(t *fleet.TLS, signer *x509.Certificate) bool {
 // stale reports whether a certificate for these hosts is to be replaced. A key that was plain is not
 // wrapped but replaced as well: it has been in etcd's files and backups.
 func (d *decider) stale(t *fleet.TLS, signer *x509.Certificate, hosts ...Host) bool {
-	return t != nil && (expiring(t, d.in.Now) || d.premature(t) || !signedBy(t, signer) || t.Wrapped.By != d.in.Trust.wrapKey(hosts...))
+	return t != nil && (d.renewalDue(t) || d.premature(t, signer) || !signedBy(t, signer) || t.Wrapped.By != d.in.Trust.wrapKey(hosts...))
 }
 
-// premature reports whether a certificate is not valid yet, while an operator's change is applied. It waits for such a
-// change because the wrong clock may be this one, which would replace good certificates with ones that expire early.
-func (d *decider) premature(t *fleet.TLS) bool {
-	if c := d.in.Cluster; c.Status.ObservedVersion == 0 || c.Status.ObservedVersion == c.Version {
+// premature reports whether a certificate is to be replaced because it is not valid yet. The wrong clock may be this
+// one, which would replace good certificates with ones that expire early. So that takes a confirmed clock, or an
+// operator's change. A signer that is not valid yet can issue nothing, and stays, because clients trust it.
+func (d *decider) premature(t *fleet.TLS, signer *x509.Certificate) bool {
+	c := &d.in.Cluster
+	asked := c.Status.ObservedVersion != 0 && c.Status.ObservedVersion != c.Version && d.in.Clock.Believed()
+	if t == nil || d.in.Clock != wallclock.Confirmed && !asked || signer != nil && d.in.Now.Before(signer.NotBefore) {
 		return false
 	}
 	certs, err := pki.ParseCertificates([]byte(t.Certificate))
@@ -105,7 +109,7 @@ func (in *Input) host(id string) Host {
 }
 
 // mend is renew for a member that cannot become ready with what it has: its host lacks the key to
-// unwrap it or has another address, or etcd may be refusing it.
+// unwrap it or has another address, it is not valid yet, or etcd may be refusing it.
 func (s *shardDecider) mend() bool {
 	for _, m := range s.run {
 		if !m.alive() || m.outdated != "" {
@@ -115,7 +119,8 @@ func (s *shardDecider) mend() bool {
 			return t != nil && t.Wrapped.By != "" && !slices.Contains(m.host.EncryptionKeys, t.Wrapped.By)
 		}
 		moved := !s.ready(m) && misaddressed(m.Assignment, *m.host) // it may serve, but fails its agent's probe
-		if (closed(m.TLS) || closed(m.Etcd) || moved || !m.serving() && s.staleEtcd(m.Assignment, *m.host)) && s.reissue(m) {
+		early := s.premature(m.TLS, s.in.Trust.signer()) || s.premature(m.Etcd, s.in.Trust.EtcdSigner)
+		if (closed(m.TLS) || closed(m.Etcd) || moved || early || !m.serving() && s.staleEtcd(m.Assignment, *m.host)) && s.reissue(m) {
 			return true
 		}
 	}

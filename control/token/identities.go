@@ -12,6 +12,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/redoubtdb/redoubt/control/spec"
 	"github.com/redoubtdb/redoubt/control/wire"
@@ -71,6 +72,15 @@ func ReadIdentities(path string) (*Identities, error) {
 		}
 	}
 	return ids, nil
+}
+
+// UseClock replaces the system's clock, before the first token is checked. ids may be nil.
+func (ids *Identities) UseClock(now func() time.Time) {
+	if ids != nil {
+		for _, i := range ids.issuers {
+			i.now = now
+		}
+	}
 }
 
 func parseIdentities(b []byte) ([]identity, error) {

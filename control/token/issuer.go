@@ -119,7 +119,7 @@ func (i *issuer) verify(ctx context.Context, text string) (*oidc.IDToken, error)
 func (i *issuer) current() (*oidc.IDTokenVerifier, error) {
 	i.mu.Lock()
 	defer i.mu.Unlock()
-	if i.verifier == nil || i.now().Sub(i.since) >= keysFor {
+	if i.verifier == nil || i.now().Sub(i.since).Abs() >= keysFor {
 		p, err := oidc.NewProvider(oidc.ClientContext(context.Background(), &http.Client{Transport: i}), i.url)
 		if err != nil {
 			return nil, err
@@ -134,7 +134,7 @@ func (i *issuer) RoundTrip(r *http.Request) (*http.Response, error) {
 	i.asking.Lock()
 	defer i.asking.Unlock()
 	a := i.answers[r.URL.String()]
-	if i.now().Sub(a.at) >= askEvery {
+	if i.now().Sub(a.at).Abs() >= askEvery {
 		a.body, a.err = i.ask(r)
 		a.at = i.now()
 		i.answers[r.URL.String()] = a

@@ -46,7 +46,13 @@ type Store struct {
 }
 
 // Open returns the tokens in an etcd. The client stays the caller's to close.
-func Open(etcd *clientv3.Client) *Store { return &Store{etcd: etcd, now: time.Now} }
+func Open(etcd *clientv3.Client) *Store { return OpenAt(etcd, time.Now) }
+
+// OpenAt is Open with another clock than the system's.
+func OpenAt(etcd *clientv3.Client, now func() time.Time) *Store { return &Store{etcd: etcd, now: now} }
+
+// Now is the time by which tokens expire.
+func (s *Store) Now() time.Time { return s.now() }
 
 // record is what is kept of a token.
 type record struct {

@@ -7,6 +7,7 @@
 //	suite        runs the checks and tests of `make test`, `make ci` and `make test-all`
 //	typecheck    type-checks the source for other platforms
 //	logtest      a log on real storage that a test writes entry by entry
+//	clocktest    a wall clock that a test steps, and its witnesses
 //	ledger       a writer that checks that no acknowledged write is lost
 //	runbooks     follows the runbook of a health condition that a test has caused
 //	luagen       generates Lua programs, to compare scripts with Redis

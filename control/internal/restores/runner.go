@@ -10,6 +10,7 @@ import (
 
 	"github.com/redoubtdb/redoubt/control/internal/jobs"
 	"github.com/redoubtdb/redoubt/control/store"
+	"github.com/redoubtdb/redoubt/internal/base/wallclock"
 	"github.com/redoubtdb/redoubt/internal/telemetry/audit"
 )
 
@@ -30,8 +31,9 @@ var (
 // Runner applies the plans of all jobs for one term as leader.
 type Runner struct {
 	*Service
-	Leader clientv3.Cmp // holds during that term
-	Audit  *audit.Log   // is told when a restore ends; may be nil
+	Leader clientv3.Cmp     // holds during that term
+	Audit  *audit.Log       // is told when a restore ends; may be nil
+	Clock  *wallclock.Clock // may be nil
 }
 
 // Run works until ctx ends, and returns when all that it began has ended.
@@ -60,7 +62,7 @@ func (r *Runner) activeJobs(ctx context.Context) (active []*job) {
 		case json.Unmarshal(kv.Value, j) != nil: // requests for that cluster report it
 		case j.State.Active() && !r.isGone(ctx, j.Cluster):
 			active = append(active, j)
-		case j.State.Active(), time.Since(j.Updated) > keepFor:
+		case j.State.Active(), time.Since(j.Updated) > keepFor && r.Clock.Verdict().Believed():
 			key := string(kv.Key)
 			_, _ = r.Etcd.Txn(ctx).If(r.Leader, clientv3.Compare(clientv3.ModRevision(key), "=", kv.ModRevision)).Then(clientv3.OpDelete(key)).Commit()
 		}

@@ -33,6 +33,9 @@ func (p *Pool) Help(ctx context.Context) {
 	var running sync.WaitGroup
 	defer running.Wait()
 	for backoff.Sleep(ctx, helpEvery) == nil {
+		if !p.Clock.Verdict().Believed() {
+			continue
+		}
 		// Only the newest task can be unclaimed.
 		resp, err := p.txn(ctx, nil, clientv3.OpGet(tasksPrefix, clientv3.WithLastCreate()...))
 		if err != nil {

@@ -24,6 +24,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/redoubtdb/redoubt/control/reconcile"
+	"github.com/redoubtdb/redoubt/internal/base/wallclock"
 )
 
 const (
@@ -92,6 +93,9 @@ type Config struct {
 
 // Pool is one control plane's part. It is safe for concurrent use.
 type Pool struct {
+	// Clock may be set before Help, which claims no task unless it is believed: the snapshot would be misdated.
+	Clock *wallclock.Clock
+
 	cfg      Config
 	instance string
 	turn     chan struct{} // capacity 1; held by the task that looks for a machine
