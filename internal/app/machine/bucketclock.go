@@ -8,8 +8,10 @@ import (
 
 	"github.com/redoubtdb/redoubt/internal/app/health"
 	"github.com/redoubtdb/redoubt/internal/app/machine/founding"
+	"github.com/redoubtdb/redoubt/internal/app/machine/home"
 	"github.com/redoubtdb/redoubt/internal/base/backoff"
 	"github.com/redoubtdb/redoubt/internal/base/wallclock"
+	"github.com/redoubtdb/redoubt/internal/storage/bucketclock"
 	"github.com/redoubtdb/redoubt/internal/storage/bucketkeys"
 )
 
@@ -36,24 +38,48 @@ func (c *bucketClock) offset() *wallclock.Offset {
 }
 
 // follow keeps the reading current until ctx ends.
-func (c *bucketClock) follow(ctx context.Context, bucket founding.Bucket) {
+func (c *bucketClock) follow(ctx context.Context, bucket bucketWitness) {
 	for ; ctx.Err() == nil; _ = backoff.Sleep(ctx, bucketEvery) {
 		c.refresh(ctx, bucket)
 	}
 }
 
-// refresh takes a reading if one is due. A difference is always checked again, because the monotonic clock stops
-// while a machine is suspended.
-func (c *bucketClock) refresh(ctx context.Context, bucket founding.Bucket) {
+// refresh takes a reading if one is due, and reports false if that fails. A difference is always checked again,
+// because the monotonic clock stops while a machine is suspended.
+func (c *bucketClock) refresh(ctx context.Context, bucket bucketWitness) bool {
 	if o := c.offset(); o != nil && o.Agrees() && time.Since(c.last.Load().answered) < bucketClockEvery {
-		return
+		return true
 	}
-	ctx, cancel := context.WithTimeout(ctx, etcdTimeout)
-	defer cancel()
 	asked := time.Now()
-	if said, _ := bucket.Folder(bucketkeys.ServerFolder).Clock(ctx); !said.IsZero() { // a refusal has the time too
+	said := bucket.read(ctx)
+	if !said.IsZero() {
 		c.last.Store(&dateHeader{said, asked, time.Now()})
 	}
+	return !said.IsZero()
+}
+
+// bucketWitness is an installation's bucket, with the settings that it was opened with.
+type bucketWitness struct {
+	bucket founding.Bucket
+	dir    home.Dir
+	shared home.Shared
+}
+
+// read returns the bucket's time, or zero.
+func (w bucketWitness) read(ctx context.Context) time.Time {
+	signed, cancel := context.WithTimeout(ctx, etcdTimeout)
+	defer cancel()
+	said, err := w.bucket.Folder(bucketkeys.ServerFolder).Clock(signed)
+	if !said.IsZero() || !bucketclock.MayBeClock(err) { // a refusal has the time too
+		return said
+	}
+	trust, err := w.dir.StoreTLS(w.shared).Config()
+	if err != nil {
+		return time.Time{}
+	}
+	ctx, cancel = context.WithTimeout(ctx, etcdTimeout)
+	defer cancel()
+	return bucketclock.ReadAnonymously(ctx, w.dir.StoreConfig(w.shared), trust)
 }
 
 // addBucketClock reads the bucket's clock if servers run, but none can be asked for its own reading. That is how a
@@ -68,6 +94,6 @@ func (in *Installation) addBucketClock(ctx context.Context, seen *health.Install
 	}
 	defer bucket.Close()
 	var c bucketClock
-	c.refresh(ctx, bucket)
+	c.refresh(ctx, bucketWitness{bucket, in.Dir, in.State.Shared})
 	seen.BucketClock = c.offset()
 }

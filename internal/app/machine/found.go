@@ -57,6 +57,9 @@ func (s *setup) found(ctx context.Context) error {
 		return err
 	}
 	defer bucket.Close()
+	if err := s.checkClockForInit(ctx, bucket); err != nil {
+		return err
+	}
 	origin, err := s.findOrigin(ctx, bucket)
 	if err != nil {
 		return err

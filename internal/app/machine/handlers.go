@@ -39,7 +39,10 @@ func (s *supervisor) listen() (stop func(), err error) {
 		s.exit(ErrRestart)
 		return peer.None{}, nil
 	})
-	peer.Renew.Handle(server, func(context.Context, peer.None) (time.Time, error) {
+	peer.Renew.Handle(server, func(ctx context.Context, _ peer.None) (time.Time, error) {
+		if err := s.witnesses.checkClockForIssuing(ctx); err != nil {
+			return time.Time{}, err
+		}
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		err := s.renew(true)
@@ -88,7 +91,7 @@ func (s *supervisor) admit(ctx context.Context, r peer.JoinRequest) (w peer.Welc
 	defer func() { s.cfg.Audit.Record(withOutcome(event, err)) }()
 	ctx, cancel := context.WithTimeout(ctx, changeTimeout)
 	defer cancel()
-	if err := cmp.Or(roster.CheckToken(ctx, s.etcd, r.Secret), checkMachine(r.Machine)); err != nil {
+	if err := cmp.Or(roster.CheckToken(ctx, s.etcd, r.Secret, s.witnesses.clock.Agreed()), checkMachine(r.Machine)); err != nil {
 		return w, err
 	}
 	if spec.CompareEngines(r.Version, node.Version()) < 0 {

@@ -27,7 +27,7 @@ func (s *supervisor) monitor(ctx context.Context) {
 	meters.Go(func() { s.meter.watchMachine(ctx, s.dir, s.local, serving) })
 	meters.Go(func() { s.meter.watchChildren(ctx, s.dir) })
 	meters.Go(func() { s.meter.watchLifecycle(ctx, s.bucket) })
-	meters.Go(func() { s.meter.bucketClock.follow(ctx, s.bucket) })
+	meters.Go(func() { s.meter.bucketClock.follow(ctx, s.witnesses.bucket) })
 	meters.Go(func() {
 		s.meter.watchBucket(ctx, func(ctx context.Context) error {
 			_, err := s.bucket.Machines(ctx)

@@ -14,6 +14,7 @@ import (
 	"github.com/redoubtdb/redoubt/internal/app/machine/peer"
 	"github.com/redoubtdb/redoubt/internal/app/machine/roster"
 	"github.com/redoubtdb/redoubt/internal/base/backoff"
+	"github.com/redoubtdb/redoubt/internal/base/wallclock"
 	"github.com/redoubtdb/redoubt/internal/telemetry/audit"
 )
 
@@ -68,7 +69,14 @@ func (s *supervisor) describeRevision() *roster.Settings {
 }
 
 func (s *supervisor) handleRevisions(server *peer.Server) {
-	peer.Amend.Handle(server, func(ctx context.Context, a peer.Amendment) (peer.None, error) { return peer.None{}, s.amend(ctx, a) })
+	peer.Amend.Handle(server, func(ctx context.Context, a peer.Amendment) (peer.None, error) {
+		if a.Event.Action == trustCAAction { // the command has dated the new CAs by this machine's clock
+			if err := s.witnesses.checkClockForIssuing(ctx); err != nil {
+				return peer.None{}, err
+			}
+		}
+		return peer.None{}, s.amend(ctx, a)
+	})
 	peer.Revision.Handle(server, func(context.Context, peer.None) (home.Secrets, error) {
 		s.mu.Lock() // so an amendment in progress ends first
 		defer s.mu.Unlock()
@@ -111,7 +119,7 @@ func (s *supervisor) adoptRevision(next home.Secrets) error {
 	next = s.secrets.Adopt(next)
 	state := s.state()
 	state.Shared = next.Amend(state.Shared)
-	expiry, err := install(s.dir, state, next)
+	expiry, err := install(s.dir, state, next, s.witnesses.clock)
 	if err == nil {
 		err = errors.Join(s.revision.credentials.Update(next), s.update(func(saved *home.State) { saved.Shared = state.Shared }))
 	}
@@ -127,7 +135,7 @@ func (s *supervisor) adoptRevision(next home.Secrets) error {
 }
 
 // install saves secrets, and the files that follow from them. It returns when the first certificate expires.
-func install(dir home.Dir, state home.State, secrets home.Secrets) (time.Time, error) {
+func install(dir home.Dir, state home.State, secrets home.Secrets, clock *wallclock.Clock) (time.Time, error) {
 	err := dir.SaveSecrets(secrets)
 	if err == nil {
 		err = errors.Join(dir.WriteAuthorities(secrets.Authorities, secrets.OtherCAs()), dir.WriteStoreCA(state.Shared), home.PlaceKey(state.Shared.Key, secrets.MasterKey))
@@ -135,7 +143,7 @@ func install(dir home.Dir, state home.State, secrets home.Secrets) (time.Time, e
 	if err != nil {
 		return time.Time{}, err
 	}
-	return dir.Renew(state, secrets.Authorities, time.Now(), false)
+	return dir.Renew(state, secrets.Authorities, clock, false)
 }
 
 // followRevisions runs until ctx ends. It needs no quorum, because a recovery may depend on new access keys.

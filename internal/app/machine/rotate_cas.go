@@ -13,6 +13,9 @@ import (
 	"github.com/redoubtdb/redoubt/internal/etcd/etcdset"
 )
 
+// trustCAAction is the audit action of the step that creates CAs.
+const trustCAAction = "server.trust-ca"
+
 // recovered reports whether etcd was replaced since the newest CAs were created. The new one knows neither the earlier
 // removals nor the machines that were lost with the old one.
 func (r rotation) recovered() bool { return r.generation > max(r.CAGeneration, 1) }
@@ -57,7 +60,7 @@ func (in *Installation) TrustNewCAs(ctx context.Context) error {
 		err = in.checkOneEtcd(ctx)
 	}
 	if err == nil {
-		_, err = in.step(ctx, "server.trust-ca", next)
+		_, err = in.step(ctx, trustCAAction, next)
 	}
 	return err
 }

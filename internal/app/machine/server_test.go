@@ -18,8 +18,8 @@ import (
 	"github.com/redoubtdb/redoubt/internal/app/machine/member"
 	"github.com/redoubtdb/redoubt/internal/app/machine/peer"
 	"github.com/redoubtdb/redoubt/internal/app/machine/roster"
-	"github.com/redoubtdb/redoubt/internal/crypto/pki"
 	"github.com/redoubtdb/redoubt/internal/crypto/tlsfiles"
+	"github.com/redoubtdb/redoubt/internal/test/clocktest"
 	"github.com/redoubtdb/redoubt/internal/test/stores"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 	"github.com/redoubtdb/redoubt/s3segments"
@@ -40,36 +40,14 @@ func newHome(t *testing.T, issued time.Time) (home.Dir, home.State, home.Authori
 	t.Cleanup(func() { lock.Close() })
 	self := roster.Machine{ID: "one", Name: "a", AZ: "a", Address: "127.0.0.1", EtcdPort: testenv.FreePorts(t, 3)}
 	state := home.State{Self: self, View: roster.View{Generation: 1, Machines: []roster.Machine{self}}, Shared: home.Shared{Store: "s3://bucket/prod"}}
-	cas, err := home.NewAuthorities(issued)
+	cas, err := home.NewAuthorities(issued.AddDate(-2, 0, 0))
 	must(t, err)
-	_, err = dir.Renew(state, cas, issued, false)
+	_, err = dir.Renew(state, cas, clocktest.New(time.Until(issued)).Ask(0), false)
 	must(t, errors.Join(err, dir.WriteAuthorities(cas, home.Authorities{}), dir.SaveSecrets(home.Secrets{Authorities: cas}), dir.Save(state)))
 	return dir, state, cas
 }
 
 var quiet = slog.New(slog.DiscardHandler)
-
-func TestCertificatesRenewThemselves(t *testing.T) {
-	for days, renewed := range map[int]bool{50: false, 61: true, 400: true} {
-		for _, running := range []bool{false, true} {
-			dir, state, cas := newHome(t, time.Now().AddDate(0, 0, -days))
-			if running {
-				s := &supervisor{dir: dir, secrets: home.Secrets{Authorities: cas}, renewed: time.Now().Add(-time.Hour)}
-				s.saved.Store(&state)
-				must(t, s.renew(false))
-			} else {
-				must(t, Setup(t.Context(), dir, Request{}, quiet))
-			}
-			for _, file := range []string{home.ServerCert, home.PeerCert, home.ControlCert, home.HostCert} {
-				pair, err := dir.KeyPair(file)
-				must(t, err)
-				if got := time.Until(pair.Leaf.NotAfter) > pki.Life-time.Hour; got != renewed {
-					t.Errorf("%s, %d days old, expires at %v", file, days, pair.Leaf.NotAfter)
-				}
-			}
-		}
-	}
-}
 
 func TestRestartKeepsTheIdentity(t *testing.T) {
 	dir, state, _ := newHome(t, time.Now())

@@ -88,6 +88,7 @@ func (s *services) controlArgs(state home.State) []string {
 		"default-kms-key-arn": strings.TrimPrefix(state.Shared.Key, "awskms:"), "backup-state": "true",
 		"temp-dir": path(home.Temp), "metrics-listen": metrics, "config": state.Settings.ControlConfig,
 		"floating-address": state.Shared.EndpointAddress, "defaults-version": defaults, "final-snapshots": finalSnapshots,
+		"clock-witnesses": string(s.cfg.Dir),
 	})
 }
 

@@ -17,6 +17,7 @@ import (
 	"github.com/redoubtdb/redoubt/internal/app/machine/member"
 	"github.com/redoubtdb/redoubt/internal/app/machine/peer"
 	"github.com/redoubtdb/redoubt/internal/app/machine/roster"
+	"github.com/redoubtdb/redoubt/internal/base/wallclock"
 	"github.com/redoubtdb/redoubt/internal/crypto/masterkey"
 	"github.com/redoubtdb/redoubt/node"
 )
@@ -35,6 +36,7 @@ const joinTimeout = time.Minute
 // Request is a server's command line. An empty field keeps its saved value, or gets its default.
 type Request struct {
 	Init, Rebuild bool
+	IgnoreClock   bool
 	Join          string // host:port
 	Token         roster.Token
 	Key           string // as --encryption-key takes it
@@ -147,6 +149,9 @@ func (s *setup) join(ctx context.Context) error {
 	var w peer.Welcome
 	report := func(why string) { s.log.Warn("cannot join yet; retrying", "why", why) }
 	if err := retry(ctx, joinTimeout, report, func(ctx context.Context) (err error) {
+		if err := s.checkClockForJoin(ctx); err != nil {
+			return err
+		}
 		w, err = peer.RequestJoin(ctx, s.request.Join, s.request.Token, s.state.Self, node.Version())
 		return err
 	}); err != nil {
@@ -169,7 +174,8 @@ func (s *setup) save() error {
 		return err
 	}
 	s.secrets.Env = home.UseAWS(s.secrets.Env)
-	if _, err := install(s.dir, s.state, s.secrets); err != nil {
+	// The clock may be wrong after a reboot. So it is left unchecked here, and Run renews certificates after a vote.
+	if _, err := install(s.dir, s.state, s.secrets, wallclock.New(nil, 0)); err != nil {
 		return err
 	}
 	return s.dir.Save(s.state)

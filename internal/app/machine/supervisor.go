@@ -25,6 +25,8 @@ import (
 	"github.com/redoubtdb/redoubt/internal/app/machine/peer"
 	"github.com/redoubtdb/redoubt/internal/app/machine/roster"
 	"github.com/redoubtdb/redoubt/internal/base/backoff"
+	"github.com/redoubtdb/redoubt/internal/base/wallclock"
+	"github.com/redoubtdb/redoubt/internal/crypto/pki"
 	"github.com/redoubtdb/redoubt/internal/telemetry/audit"
 	"github.com/redoubtdb/redoubt/node"
 	"github.com/redoubtdb/redoubt/s3segments"
@@ -88,6 +90,8 @@ type supervisor struct {
 	started time.Time
 	exit    context.CancelCauseFunc
 
+	witnesses witnesses
+
 	resources *store.Store          // of tendEngines
 	rollout   atomic.Pointer[error] // its last result of upgradeNext
 
@@ -104,8 +108,9 @@ type supervisor struct {
 	secrets  home.Secrets
 	member   *process
 	services services
-	expiry   time.Time // of the certificates
-	renewed  time.Time // when they were last checked
+	expiry   time.Time         // of the certificates
+	renewed  time.Time         // when they were last checked
+	verdict  wallclock.Verdict // on the clock at that time
 	left     bool
 	stopped  bool
 }
@@ -133,6 +138,7 @@ func Run(ctx context.Context, cfg Config) (err error) {
 		return err
 	}
 	defer s.bucket.Close()
+	s.witnesses = witnesses{wallclock.New(nil, stepPatience), s.state, s.peers, bucketWitness{s.bucket, s.dir, state.Shared}, &s.meter.bucketClock}
 	if s.clock, err = member.OpenClock(s.dir); err != nil {
 		return err
 	}
@@ -156,7 +162,7 @@ func (s *supervisor) run(ctx context.Context) error {
 	ctx, s.exit = context.WithCancelCause(ctx)
 	defer s.exit(nil)
 	defer s.member.stop()
-	if err := s.renew(false); err != nil {
+	if err := s.renewAtStart(ctx); err != nil {
 		return err
 	}
 	s.publish(roster.Status{}, errStarting)
@@ -180,6 +186,7 @@ func (s *supervisor) run(ctx context.Context) error {
 	background.Go(func() { s.repeat(ctx, 3*tick, "cannot update the clusters' engines", s.tendEngines) })
 	background.Go(func() { c.watchLeadership(ctx, func() roster.View { return s.state().View }, &s.moves) })
 	background.Go(func() { s.monitor(ctx) })
+	background.Go(func() { s.witnesses.watch(ctx, s.log) })
 	background.Go(func() { s.finishRestart(ctx) })
 	background.Go(func() { s.followRevisions(ctx) })
 	for pause := fastTick; backoff.Sleep(ctx, pause) == nil; {
@@ -248,17 +255,29 @@ func (s *supervisor) publish(status roster.Status, problem error) {
 	s.cfg.Report(problem)
 }
 
+// renewAtStart waits for a vote on the clock only if the certificates look invalid.
+func (s *supervisor) renewAtStart(ctx context.Context) error {
+	if err := s.renew(false); err != nil {
+		return err
+	}
+	if left := time.Until(s.expiry); left <= 0 || left > pki.Life {
+		s.witnesses.vote(ctx)
+	}
+	return s.renew(false)
+}
+
 // renew renews the certificates that are due, or all.
 func (s *supervisor) renew(all bool) error {
 	now := time.Now().Round(0) // the wall clock, so that a suspension counts
-	if !all && now.Sub(s.renewed).Abs() < time.Minute {
+	verdict := s.witnesses.clock.Verdict()
+	if !all && verdict == s.verdict && now.Sub(s.renewed).Abs() < time.Minute {
 		return nil
 	}
-	expiry, err := s.dir.Renew(s.state(), s.secrets.Authorities, now, all)
+	expiry, err := s.dir.Renew(s.state(), s.secrets.Authorities, s.witnesses.clock, all)
 	if err != nil {
 		return fmt.Errorf("cannot renew certificates: %w", err)
 	}
-	s.expiry, s.renewed = expiry, now
+	s.expiry, s.renewed, s.verdict = expiry, now, verdict
 	return nil
 }
 

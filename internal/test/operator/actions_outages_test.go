@@ -113,16 +113,12 @@ func filterEverybody(w *world) {
 	w.finish(d)
 }
 
-// issueEarlyCertificate gives shop's endpoint a certificate that is not valid yet.
+// issueEarlyCertificate gives shop's endpoint a certificate that is not valid yet. The control plane replaces it.
 func issueEarlyCertificate(w *world) {
 	w.await(healthCheck, "no change would replace the certificate", w.east.settled)
 	w.await(healthCheck, "the certificate is stored", func(ctx context.Context) error { return w.renewEndpointAt(ctx, time.Now().Add(2*time.Hour)) })
-	w.awaitOutage(outage{symptom: badCertificate, code: condition.CertificateInvalid})
-
-	d := runbooks.Follow(w, w.anyMachine().Command, condition.CertificateInvalid, "shop", "")
-	w.find("("+condition.CertificateInvalid+")", d.Run("redoubt status"))
-	d.Run("redoubt cluster restart")
-	w.finish(d)
+	w.await(healthCheck, "the certificate is replaced", w.endpointIsValid)
+	w.checkApplication(time.Now())
 }
 
 // abandonExport switches shop to a redis-server, but leaves the application where it is.

@@ -18,6 +18,7 @@ import (
 	"github.com/redoubtdb/redoubt/internal/app/machine/home"
 	"github.com/redoubtdb/redoubt/internal/app/machine/member"
 	"github.com/redoubtdb/redoubt/internal/crypto/keywrap"
+	"github.com/redoubtdb/redoubt/internal/telemetry/certexpiry"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 )
 
@@ -103,6 +104,21 @@ func (w *world) filterNodes(source string) (remove func()) {
 			unblock()
 		}
 	}
+}
+
+// endpointIsValid fails while the stored certificate of shop's endpoint is dated in the future.
+func (w *world) endpointIsValid(ctx context.Context) error {
+	m := w.east.reachable()
+	etcd, err := member.Dial(m.Dir, m.State().Self.ClientURL())
+	if err != nil {
+		return err
+	}
+	defer etcd.Close()
+	all, err := fleet.Open(etcd, fleet.Options{}).Overview(ctx)
+	if err == nil && certexpiry.Earliest([]byte(all.Endpoints["shop"].TLS.Certificate)).NotBefore.After(time.Now()) {
+		return errors.New("it is not valid yet")
+	}
+	return err
 }
 
 // renewEndpointAt replaces the certificate of shop's endpoint as a control plane does whose clock shows now. Linux has

@@ -26,9 +26,12 @@ import (
 	"github.com/redoubtdb/redoubt/control/backup"
 	"github.com/redoubtdb/redoubt/control/plane"
 	"github.com/redoubtdb/redoubt/control/reconcile"
+	"github.com/redoubtdb/redoubt/internal/app/machine"
+	"github.com/redoubtdb/redoubt/internal/app/machine/home"
 	"github.com/redoubtdb/redoubt/internal/app/reshard"
 	"github.com/redoubtdb/redoubt/internal/base/bytesize"
 	"github.com/redoubtdb/redoubt/internal/base/floating"
+	"github.com/redoubtdb/redoubt/internal/base/wallclock"
 	"github.com/redoubtdb/redoubt/internal/crypto/tlsfiles"
 	"github.com/redoubtdb/redoubt/internal/telemetry/certexpiry"
 	"github.com/redoubtdb/redoubt/internal/telemetry/metricsserver"
@@ -57,6 +60,8 @@ type controlOptions struct {
 	state               stateOptions
 	metrics             metricsOptions
 	logLevel, logFormat string
+	serverDir           string
+	clock               *wallclock.Clock // nil without serverDir
 }
 
 const controlLong = `Runs a control plane until it is stopped. It serves the HTTP API that "redoubt cluster",
@@ -127,6 +132,7 @@ func (o *controlOptions) addFlags(set *pflag.FlagSet) {
 	o.storeAccess.addFlags(set)
 	set.StringSliceVar(&o.mirrorStores, "mirror-store", nil, "another region's store that clusters may name, as NAME=s3://bucket/prefix?region=REGION; the options are "+mirrorStoreOptions+"; can be repeated")
 	set.StringVar(&o.tempDir, "temp-dir", "", "directory that holds snapshot files until they are uploaded (default: the system's temporary directory)")
+	set.StringVar(&o.serverDir, "clock-witnesses", "", "set by \"redoubt server\": its directory, which names the machines and the bucket that the clock is compared with")
 	o.trust.addFlags(set)
 	set.BoolVar(&o.state.enabled, "backup-state", false, "keep an encrypted copy of resources, users, tokens and CAs in --store, for \"redoubt recover --all\"; needs --encryption-key")
 	o.metrics.addFlags(set, "address for /metrics and /healthz")
@@ -201,6 +207,13 @@ func runControl(cmd *cobra.Command, o *controlOptions) (err error) {
 		return err
 	}
 	defer release()
+	if o.serverDir != "" {
+		var stopWatching func()
+		if o.clock, stopWatching, err = machine.WatchClock(ctx, home.Dir(o.serverDir)); err != nil {
+			return fmt.Errorf("--clock-witnesses: %w", err)
+		}
+		defer stopWatching()
+	}
 	p, err := o.open(ctx, cli, log, registry)
 	if err != nil {
 		return exit.IgnoreCanceled(ctx, err)
@@ -254,7 +267,7 @@ func (o *controlOptions) open(ctx context.Context, cli *clientv3.Client, log *sl
 		Policy: reconcile.Policy{HostGrace: o.hostGrace, EndpointAddress: o.endpointAddress, ReshardRate: cmp.Or(int64(o.reshardRate), -1)},
 		Keys:   o.trust.wrap.keys, CAOverlap: o.trust.overlap, EtcdIssuer: o.trust.issuer(), EtcdAuth: o.trust.etcdAuth,
 		Backup: backup.Config{Program: own, Args: o.childFlags(), TempDir: o.tempDir, Store: o.store(log)},
-		State:  o.state.keeper,
+		State:  o.state.keeper, Clock: o.clock,
 	})
 }
 

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/redoubtdb/redoubt/internal/base/wallclock"
 	"github.com/redoubtdb/redoubt/internal/crypto/pki"
 	"github.com/redoubtdb/redoubt/internal/etcd/etcdauth"
 )
@@ -65,7 +66,7 @@ func (d Dir) WriteAuthorities(a, other Authorities) error {
 
 // Renew issues the certificates that are missing or due, or all of them, and returns the earliest expiry. It needs no
 // other machine, so it also works after all certificates have expired.
-func (d Dir) Renew(s State, a Authorities, now time.Time, all bool) (expiry time.Time, err error) {
+func (d Dir) Renew(s State, a Authorities, clock *wallclock.Clock, all bool) (expiry time.Time, err error) {
 	own := []net.IP{net.ParseIP(s.Self.Address)}
 	server := pki.Request{Name: s.Self.Name, Server: true, IPs: own, DNSNames: []string{s.Self.Name}}
 	if ip := net.ParseIP(s.Shared.EndpointAddress); ip != nil {
@@ -88,8 +89,8 @@ func (d Dir) Renew(s State, a Authorities, now time.Time, all bool) (expiry time
 			return expiry, err
 		}
 		pair, err := d.KeyPair(c.file)
-		if err != nil || all || due(pair.Leaf, ca.Certificate(), c.request, now) {
-			issued, err := ca.Issue(c.request, now)
+		if err != nil || all || !matches(pair.Leaf, ca.Certificate(), c.request) || due(pair.Leaf, ca.Certificate(), clock) {
+			issued, err := ca.Issue(c.request, clock.Agreed())
 			if err != nil {
 				return expiry, err
 			}
@@ -105,9 +106,25 @@ func (d Dir) Renew(s State, a Authorities, now time.Time, all bool) (expiry time
 	return expiry, nil
 }
 
-func due(c, ca *x509.Certificate, want pki.Request, now time.Time) bool {
-	return pki.RenewDue(c, ca, now) || now.Before(c.NotBefore) || c.Subject.CommonName != want.Name ||
-		!slices.Equal(c.DNSNames, want.DNSNames) || !slices.EqualFunc(c.IPAddresses, want.IPs, net.IP.Equal)
+func matches(c, ca *x509.Certificate, want pki.Request) bool {
+	return c.CheckSignatureFrom(ca) == nil && c.Subject.CommonName == want.Name &&
+		slices.Equal(c.DNSNames, want.DNSNames) && slices.EqualFunc(c.IPAddresses, want.IPs, net.IP.Equal)
+}
+
+// due reports whether a certificate is to be replaced because of its dates.
+func due(c, ca *x509.Certificate, clock *wallclock.Clock) bool {
+	switch now, verdict := clock.Now(), clock.Verdict(); {
+	case verdict == wallclock.Unchecked:
+		return false
+	case verdict.Outvoted():
+		// No other machine can renew it, and a clock that stays a minute off must not end in an outage.
+		lastDay := c.NotAfter.Add(-24 * time.Hour)
+		return now.After(lastDay) && clock.Agreed().After(lastDay)
+	case now.Before(c.NotBefore):
+		return verdict == wallclock.Confirmed // otherwise the certificate may be right, and the clock behind
+	default:
+		return pki.RenewDue(c, ca, now)
+	}
 }
 
 // KeyPair reads a certificate and its key.

@@ -107,8 +107,13 @@ func (d Dir) storeCA(s Shared) string {
 func (d Dir) StoreConfig(s Shared) s3segments.Config {
 	return s3segments.Config{
 		URL: s.Store, Endpoint: s.StoreEndpoint, Region: s.Region, PathStyle: s.StorePathStyle, Encryption: s.StoreEncryption, KMSKey: s.StoreKMSKey,
-		DialTLS: tlsfiles.Client{CAFile: d.storeCA(s), CAFlag: "--store-ca"}.Dial,
+		DialTLS: d.StoreTLS(s).Dial,
 	}
+}
+
+// StoreTLS says how the bucket's certificate is checked.
+func (d Dir) StoreTLS(s Shared) tlsfiles.Client {
+	return tlsfiles.Client{CAFile: d.storeCA(s), CAFlag: "--store-ca"}
 }
 
 // Flags returns the flags with which a command reaches the bucket, and etcd with the certificate cert.

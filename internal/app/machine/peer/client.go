@@ -109,8 +109,9 @@ func (c Client) Survey(ctx context.Context, v roster.View) (s roster.Survey, abs
 	return s, absence
 }
 
-// pinned connects to any server whose certificate is from the CA with the given fingerprint.
-func pinned(fingerprint string) *tls.Dialer {
+// pinned connects to any server whose certificate is from the CA with the given fingerprint. With anyDate, it need
+// not be valid now, and nothing secret may be sent.
+func pinned(fingerprint string, anyDate bool) *tls.Dialer {
 	return &tls.Dialer{Config: &tls.Config{
 		MinVersion:         tls.VersionTLS13,
 		InsecureSkipVerify: true, // VerifyConnection replaces the system's CAs and the host name
@@ -119,7 +120,11 @@ func pinned(fingerprint string) *tls.Dialer {
 			if roster.Fingerprint(ca) != fingerprint {
 				return roster.Refusal("its CA does not match the join token: the token is wrong or belongs to another installation, or this is not the port for joins")
 			}
-			_, err := s.PeerCertificates[0].Verify(x509.VerifyOptions{Roots: pool(ca)})
+			leaf, options := s.PeerCertificates[0], x509.VerifyOptions{Roots: pool(ca)}
+			if anyDate {
+				options.CurrentTime = leaf.NotBefore
+			}
+			_, err := leaf.Verify(options)
 			return err
 		},
 	}}
@@ -127,7 +132,7 @@ func pinned(fingerprint string) *tls.Dialer {
 
 // RequestJoin registers a machine through the server at addr.
 func RequestJoin(ctx context.Context, addr string, t roster.Token, m roster.Machine, version string) (Welcome, error) {
-	c := newClient(pinned(t.CA).DialContext)
+	c := newClient(pinned(t.CA, false).DialContext)
 	defer c.Close()
 	return Join.call(ctx, c, addr, "", JoinRequest{Secret: t.Secret, Machine: m, Version: version})
 }
@@ -140,7 +145,7 @@ func Running(ctx context.Context, ca *x509.Certificate, machines []roster.Machin
 	var all sync.WaitGroup
 	for i, m := range machines {
 		all.Go(func() {
-			if conn, err := pinned(roster.Fingerprint(ca)).DialContext(ctx, "tcp", m.ServerAddr()); err == nil {
+			if conn, err := pinned(roster.Fingerprint(ca), true).DialContext(ctx, "tcp", m.ServerAddr()); err == nil {
 				names[i] = m.Name
 				_ = conn.Close() // nothing was sent
 			}

@@ -5,6 +5,7 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
+	"fmt"
 	"net/http"
 	"time"
 
@@ -31,16 +32,25 @@ func (c Client) Clock(ctx context.Context, m roster.Machine) (wallclock.Offset, 
 		_, err := leaf.Verify(x509.VerifyOptions{Roots: config.RootCAs, CurrentTime: leaf.NotBefore})
 		return err
 	}
-	request, err := http.NewRequestWithContext(ctx, http.MethodHead, "https://"+m.ServerAddr(), nil)
+	return readClock(ctx, &tls.Dialer{Config: config}, m.ServerAddr())
+}
+
+// ClockBeforeJoin is Client.Clock for a machine that has only a join token.
+func ClockBeforeJoin(ctx context.Context, addr string, t roster.Token) (wallclock.Offset, error) {
+	return readClock(ctx, pinned(t.CA, true), addr)
+}
+
+func readClock(ctx context.Context, dialer *tls.Dialer, addr string) (wallclock.Offset, error) {
+	request, err := http.NewRequestWithContext(ctx, http.MethodHead, "https://"+addr, nil)
 	if err != nil {
 		return wallclock.Offset{}, err
 	}
-	once := newClient((&tls.Dialer{Config: config}).DialContext)
+	once := newClient(dialer.DialContext)
 	defer once.Close()
 	asked := time.Now()
 	r, err := once.transport.RoundTrip(request)
 	if err != nil {
-		return wallclock.Offset{}, err
+		return wallclock.Offset{}, fmt.Errorf("server at %s: %w", addr, err)
 	}
 	now := time.Now()
 	said, err := http.ParseTime(r.Header.Get("Date"))

@@ -62,7 +62,7 @@ func CreateToken(ctx context.Context, etcd *clientv3.Client, ca *x509.Certificat
 }
 
 // CheckToken returns a Refusal unless secret belongs to a valid token.
-func CheckToken(ctx context.Context, etcd *clientv3.Client, secret string) error {
+func CheckToken(ctx context.Context, etcd *clientv3.Client, secret string, now time.Time) error {
 	r, err := etcd.Get(ctx, tokenKey(secret))
 	if err != nil {
 		return fmt.Errorf("look up the join token in etcd: %w", err)
@@ -71,7 +71,7 @@ func CheckToken(ctx context.Context, etcd *clientv3.Client, secret string) error
 		return Refusal("the join token is wrong, or was revoked by a removal, a recovery or an operator: " + tokenAdvice)
 	}
 	expires, err := time.Parse(time.RFC3339Nano, string(r.Kvs[0].Value))
-	if err == nil && !time.Now().Before(expires) {
+	if err == nil && !now.Before(expires) {
 		return Refusef("the join token expired at %s: %s", expires.Format(time.RFC3339), tokenAdvice)
 	}
 	return err
