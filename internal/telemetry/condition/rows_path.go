@@ -90,7 +90,8 @@ var pathRows = []Row{
 		Advice: "Check the machines' clocks, and that a control plane runs. Then run `redoubt cluster restart {cluster}`.",
 		Steps: []string{
 			"Run `redoubt status`. Resolve [ClockSkew](#clockskew) and [NoControlPlane](#nocontrolplane) first. The control plane adds a missing name to the endpoint's certificate by itself.",
-			"If the certificate is not valid yet, it was issued while a clock was ahead. Run `redoubt cluster restart {cluster} --wait`, which replaces such certificates.",
+			"If the certificate is not valid yet, it was issued while a clock was ahead. The control plane of `redoubt server` [replaces it](clocks.md#certificates-dated-in-the-future) once a witness confirms its clock. " +
+				"If the condition stays, run `redoubt cluster restart {cluster} --wait`, which replaces such certificates too.",
 			"If only one machine shows a wrong certificate, its relay has missed the new one. End that process with `kill`, and the agent starts a new one.",
 		},
 		Done:   "`redoubt status` no longer shows `CertificateInvalid`, and a new client can connect.",

@@ -67,7 +67,8 @@ var riskRows = []Row{
 			{Severity: Warning, When: "A clock differs by more than " + Span(ClockOff) + " from the majority of the servers and the bucket. In a tie, the bucket's clock counts as right. `redoubt doctor` also warns of a clock that differs from its own machine's by more than " + Span(ReviewedClockOff) + "."},
 		},
 		Impact: "A primary whose clock is ahead deletes keys before their expiry time. One whose clock is behind sets expiry times that are too early for the next primary. " +
-			"With a large difference, machines reject each other's certificates, and the bucket may reject their requests.",
+			"With a large difference, machines reject each other's certificates, and the bucket may reject their requests. " +
+			"A server whose clock is outvoted [limits the damage by itself](clocks.md): it resigns as the control plane's leader, postpones renewals and clean-ups, and checks tokens by the others' time. It resumes when the clock is corrected.",
 		Advice: "Run `timedatectl set-ntp true` on {machine}, and check that it reaches its time server. Do not fail over to that machine until then.",
 		Steps: []string{
 			"On {machine}, run `timedatectl status`, and compare its time with a clock that you trust. If it is right, correct the other clocks that the message names instead.",
