@@ -66,14 +66,15 @@ var riskRows = []Row{
 			{Severity: Critical, When: "A machine's clock is wrong by " + Span(ClockFarOff) + " or more."},
 			{Severity: Warning, When: "A clock differs by more than " + Span(ClockOff) + " from the majority of the servers and the bucket. In a tie, the bucket's clock counts as right. `redoubt doctor` also warns of a clock that differs from its own machine's by more than " + Span(ReviewedClockOff) + "."},
 		},
-		Impact: "A primary whose clock is ahead deletes keys before their expiry time. One whose clock is behind sets expiry times that are too early for the next primary. " +
+		Impact: "A node whose clock is outvoted [keeps expiring keys at the right time](clocks.md#key-expiry). If it has too few witnesses, a primary whose clock is ahead deletes keys early, " +
+			"and one whose clock is behind sets expiry times that are too early for the next primary. " +
 			"With a large difference, machines reject each other's certificates, and the bucket may reject their requests. " +
 			"A server whose clock is outvoted [limits the damage by itself](clocks.md): it resigns as the control plane's leader, postpones renewals and clean-ups, and checks tokens by the others' time. It resumes when the clock is corrected.",
 		Advice: "Run `timedatectl set-ntp true` on {machine}, and check that it reaches its time server. Do not fail over to that machine until then.",
 		Steps: []string{
 			"On {machine}, run `timedatectl status`, and compare its time with a clock that you trust. If it is right, correct the other clocks that the message names instead.",
 			"Correct the clock with `timedatectl set-ntp true`, or with `chronyc makestep` if the machine runs chrony. " +
-				"If a primary's clock was behind, the keys that it has given an expiry time in the meantime expire early by the same amount.",
+				"If a primary's clock was behind and not outvoted, the keys that it has given an expiry time in the meantime expire early by the same amount.",
 			"Make sure that the machine can reach its time server, usually on UDP port 123.",
 		},
 		Done: "`redoubt status` no longer shows the condition.",
