@@ -20,6 +20,7 @@ contents:
   - {src: share/zsh, dst: /usr/share/zsh/vendor-completions/_redoubt, packager: deb}
   - {src: share/zsh, dst: /usr/share/zsh/site-functions/_redoubt, packager: rpm}
   - {dst: /usr/share/redoubt, type: dir}
+  - {src: stop-nodes, dst: /usr/share/redoubt/stop-nodes, file_info: {mode: 0o755}}
   - {src: share/monitoring, dst: /usr/share/redoubt/monitoring, type: tree}
   - {src: share/docs, dst: /usr/share/doc/redoubt, type: tree}
   - {src: programs/NOTICES, dst: /usr/share/doc/redoubt/NOTICES, file_info: {mode: 0o644}}

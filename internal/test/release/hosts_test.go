@@ -35,7 +35,7 @@ func TestThreeHosts(t *testing.T) {
 	t.Run("readme", func(t *testing.T) {
 		in := newInstallation(t)
 		in.installByReadme(t)
-		in.take(t, []step{{"outlive", in.outliveEachHost}})
+		in.take(t, []step{{"outlive", in.outliveEachHost}, {"patch", in.patch}})
 	})
 	t.Run("manual", func(t *testing.T) {
 		in := newInstallation(t)
@@ -97,11 +97,12 @@ func (in *installation) installByReadme(t *testing.T) {
 	installPackage := pageCommands(t, installSection)[0].line
 	for _, h := range in.hosts {
 		h.enter(t, installPackage)
-		h.enter(t, "mkdir -p /srv/disk "+serverDir+"/etcd; mount --bind /srv/disk "+serverDir+"/etcd")
+		h.enter(t, "mkdir -p /srv/disk "+serverDir+"/etcd; echo /srv/disk "+serverDir+"/etcd none bind >>/etc/fstab; mount --all")
 	}
 	printed := in.follow(t, readmeSection, in.all())
 	login, err := url.Parse(printedURL.FindString(printed))
 	check(t, err)
+	in.login = login.User
 	in.hosts[0].enter(t, "redoubt cluster connection shop")
 	in.app.enter(t, installPackage)
 	in.app.enter(t, "systemd-run --same-dir "+regexp.MustCompile(`redoubt relay .*`).FindString(printed))

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net"
+	"net/url"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -39,6 +40,7 @@ type installation struct {
 	ledgers  []*ledger.Ledger
 	shardsOf map[string]int // the pages create shop, and testdata/main.tf orders
 	app      *application
+	login    *url.Userinfo // of shop, after installByReadme
 }
 
 // newInstallation boots four empty hosts.

@@ -96,18 +96,26 @@ type serverHost struct {
 	link          string // its port on the bridge
 	init          int    // the PID of its systemd
 	logFile       string
+	dir           string // what it writes
 }
 
 // boot starts an empty host at a new address.
 func (n *network) boot(t *testing.T, name string) *serverHost {
 	h := &serverHost{booted: booted{t: n.t}, name: name, address: newAddress()}
-	h.link = fmt.Sprint("port", addresses)
 	h.logFile = filepath.Join(n.logs, name+"-"+h.address+".log")
-	dir := n.t.TempDir()
-	write(t, dir+"/upper/etc/hostname", name+"\n")
-	write(t, dir+"/upper/etc/systemd/system.conf.d/test.conf", "[Manager]\nDefaultEnvironment=AWS_EC2_METADATA_DISABLED=true\n")
-	h.process = testenv.Start(n.t, testenv.Command{Name: "host-" + name, Path: script(t, "machine"), Args: []string{
-		"boot", dir, "--private-network", "--resolv-conf=delete", "--hostname=" + name, "--bind=" + n.home + ":/root",
+	h.dir = n.t.TempDir()
+	write(t, h.dir+"/upper/etc/hostname", name+"\n")
+	write(t, h.dir+"/upper/etc/systemd/system.conf.d/test.conf", "[Manager]\nDefaultEnvironment=AWS_EC2_METADATA_DISABLED=true\n")
+	n.start(t, h)
+	run(t, h.shell("rm /usr/bin/openssl; ! command -v openssl etcdctl redoubt-etcdctl")...)
+	return h
+}
+
+// start boots a host from its disk.
+func (n *network) start(t *testing.T, h *serverHost) {
+	h.init = 0
+	h.process = testenv.Start(n.t, testenv.Command{Name: "host-" + h.name, Path: script(t, "machine"), Args: []string{
+		"boot", h.dir, "--private-network", "--resolv-conf=delete", "--hostname=" + h.name, "--bind=" + n.home + ":/root",
 		"--bind-ro=" + testenv.Tool(t, "terraform") + ":/usr/bin/terraform",
 	}})
 	n.t.Cleanup(func() { h.destroy(n.t) })
@@ -116,11 +124,10 @@ func (n *network) boot(t *testing.T, name string) *serverHost {
 	h.root = fmt.Sprint("/proc/", h.init, "/root")
 
 	pid := strconv.Itoa(h.init)
+	h.link = "port" + pid
 	run(t, "ip", "link", "add", "name", h.link, "up", "type", "veth", "peer", "name", "eth0", "netns", pid)
 	h.setAddress(t, h.address)
 	h.connect(t)
-	run(t, h.shell("rm /usr/bin/openssl; ! command -v openssl etcdctl redoubt-etcdctl")...)
-	return h
 }
 
 func (h *serverHost) setAddress(t *testing.T, address string) {

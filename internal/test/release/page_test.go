@@ -38,6 +38,7 @@ var (
 	terraformSection   = tested("Use Terraform")
 	replaceSection     = tested("Replace a machine")
 	addressSection     = tested("Change an address")
+	patchSection       = tested("Patch and reboot")
 	renewSection       = tested("Renew certificates")
 	upgradeSection     = tested("Upgrade")
 	rebuildSection     = tested("Rebuild on new machines")

@@ -156,7 +156,7 @@ func files(t *testing.T, r release) {
 	contains(t, run(t, "bash", "-ec", `. "$0"; complete -p redoubt`, root+"/usr/share/bash-completion/completions/redoubt"), "__start_redoubt")
 
 	write(t, root+"/usr/lib/systemd/system/sysinit.target", "[Unit]\n")
-	if said := run(t, testenv.Tool(t, "systemd-analyze"), "verify", "--root", root, etcdUnit, controlUnit, agentUnit, "redoubt-server.service", "redoubt-mirror.service", "redoubt-node@n.service"); strings.Contains(said, "redoubt") {
+	if said := run(t, testenv.Tool(t, "systemd-analyze"), "verify", "--root", root, etcdUnit, controlUnit, agentUnit, "redoubt-server.service", "redoubt-shutdown.service", "redoubt-mirror.service", "redoubt-node@n.service"); strings.Contains(said, "redoubt") {
 		t.Errorf("systemd says of the units:\n%s", said)
 	}
 }
