@@ -100,6 +100,7 @@ func (in *installation) installByReadme(t *testing.T) {
 		h.enter(t, "mkdir -p /srv/disk "+serverDir+"/etcd; echo /srv/disk "+serverDir+"/etcd none bind >>/etc/fstab; mount --all")
 	}
 	printed := in.follow(t, readmeSection, in.all())
+	checkInstallOutput(t, printed)
 	login, err := url.Parse(printedURL.FindString(printed))
 	check(t, err)
 	in.login = login.User

@@ -97,6 +97,20 @@ func pageCommands(t *testing.T, section string) []pageCommand {
 	return all
 }
 
+// checkInstallOutput compares the output that the page shows with a real one, apart from addresses and omissions.
+func checkInstallOutput(t *testing.T, printed string) {
+	_, section, _ := strings.Cut(installPage(t), "# "+installSection+"\n")
+	section, _, _ = strings.Cut(section, "\n#")
+	wildcards := strings.NewReplacer(`\.\.\.`, ".*", `10\.0\.0\.11`, `\S+`, regexp.QuoteMeta(endpointName), `\S+`)
+	for _, block := range regexp.MustCompile("(?s)```console\n(.*?)```").FindAllStringSubmatch(section, -1) {
+		for line := range strings.Lines(block[1]) {
+			if !prompted.MatchString(line) && !regexp.MustCompile(wildcards.Replace(regexp.QuoteMeta(line))).MatchString(printed) {
+				t.Errorf("the page shows %q, which was not printed", line)
+			}
+		}
+	}
+}
+
 // upgradeCommand returns the command `redoubt upgrade VERB` as the text of upgrading.md has it.
 func upgradeCommand(t *testing.T, verb string) string {
 	page := read(t, filepath.Join(testenv.Root(t), "docs", "operating", "upgrading.md"))
