@@ -124,9 +124,9 @@ func (s subject) checkBucketClock(skew wallclock.Skew) {
 func (s subject) checkCauses(m Machine, c causes) {
 	switch skew := c.skews[m.Name]; {
 	case c.breaksTLS(m.Name):
-		s.add(condition.ClockSkew, critical, "the clock of %s is %s, so keys expire at the wrong time there, and certificates may be rejected", m.Name, describeSkew(skew))
+		s.add(condition.ClockSkew, critical, "the clock of %s is %s, so keys may expire at the wrong time there, and certificates may be rejected", m.Name, describeSkew(skew))
 	case skew.By != 0:
-		s.add(condition.ClockSkew, warning, "the clock of %s is %s, so keys expire at the wrong time there", m.Name, describeSkew(skew))
+		s.add(condition.ClockSkew, warning, "the clock of %s is %s, so keys may expire at the wrong time there", m.Name, describeSkew(skew))
 	}
 	if took := c.slowDisks[m.Name]; took != "" {
 		s.add(condition.DiskSlow, warning, "etcd's disk on %s is slow: an fsync takes %s", m.Name, took)
