@@ -99,7 +99,7 @@ func (c *encryption) firstKeys(ctx context.Context, shard *etcdfence.Shard) erro
 	if err != nil {
 		return err
 	}
-	if err := c.ring.Learn(ctx, record); err != nil {
+	if err := c.ring.LearnOrNewer(ctx, record); err != nil {
 		return err
 	}
 	if st.Tail == 0 && st.Sealed.Mode.Writes() && c.keys.MasterKey() != "" {

@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/redoubtdb/redoubt/internal/crypto/keyring"
 	"github.com/redoubtdb/redoubt/internal/storage/level"
 	"github.com/redoubtdb/redoubt/internal/test/keytest"
 	"github.com/redoubtdb/redoubt/internal/test/sim/fabric"
@@ -130,4 +131,23 @@ func TestNewMasterKeyIsUsedAtOnceIfAllNodesHaveIt(t *testing.T) {
 			})
 		})
 	}
+}
+
+// A standby's mirror, and a primary that crashes, store a new data key some time before etcd has it.
+func TestStartWhileEtcdHasTheFormerDataKey(t *testing.T) {
+	old, next := keytest.File(t), keytest.File(t)
+	simulate(t, func(t *testing.T, sim simulated) {
+		s := keyedShard{sim, map[string]*Node{}, map[string]func(){}}
+		s.restart([]string{old}, "n1")
+		s.expect(1, "")
+		s.stops["n1"]()
+		cfg := s.config("rotator")
+		if err := keyring.New(keytest.Open(t, next, old), cfg.Store, cfg.Cluster).Shard(0).Advance(t.Context(), 1); err != nil {
+			t.Fatal(err)
+		}
+		s.restart([]string{next}, "n1")
+		time.Sleep(5 * time.Second)
+		expectPipeline(t, talk(t, s.nodes["n1"]), "GET k", "v")
+		s.expect(2, "")
+	})
 }

@@ -29,7 +29,7 @@ func prepareLogins(ctx context.Context, cfg *Config, shard *etcdfence.Shard, rin
 		if err != nil {
 			return err
 		}
-		if err := ring.Learn(ctx, record); err != nil {
+		if err := ring.LearnOrNewer(ctx, record); err != nil {
 			return err
 		}
 	}

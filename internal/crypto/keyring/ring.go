@@ -140,6 +140,16 @@ func (r *Ring) Learn(ctx context.Context, record []byte) error {
 	return r.take(h)
 }
 
+// LearnOrNewer is Learn for etcd's copy of a record, which lags behind object storage after a rotation. If the master
+// keys do not open it, a newer generation from there will do, because that contains all earlier ones.
+func (r *Ring) LearnOrNewer(ctx context.Context, record []byte) error {
+	err := r.Learn(ctx, record)
+	if !errors.Is(err, masterkey.ErrMissing) && !errors.Is(err, masterkey.ErrRefused) || r.Refresh(ctx) != nil {
+		return err
+	}
+	return r.Learn(ctx, record) // fails again if object storage has only older generations
+}
+
 // take holds newer keys, which must go on from those that are held.
 func (r *Ring) take(h *held) error {
 	for {

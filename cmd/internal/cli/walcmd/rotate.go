@@ -62,7 +62,7 @@ func rotateKey(ctx context.Context, s *target.Session) (made keyring.Record, err
 		return made, err
 	}
 	ring := s.Keys.Shard(s.Shard)
-	if err := cmp.Or(ring.Learn(ctx, record), ring.Refresh(ctx)); err != nil {
+	if err := cmp.Or(ring.LearnOrNewer(ctx, record), ring.Refresh(ctx)); err != nil {
 		return made, err
 	}
 	switch was := ring.Held(); {
