@@ -153,6 +153,10 @@ func (c Cluster) unregistered(shard int) string {
 	return strings.Join(clauses, "")
 }
 
+func (n Node) answersAsStandby() bool {
+	return n.Answer.Vitals != nil && n.Answer.Vitals.Writes.Outcome == insight.Standby
+}
+
 func (s subject) checkNode(c Cluster, n Node) {
 	if what, do := admin.Quarantine(s.cluster, n.NodeInfo); what != "" {
 		s.advise(condition.NodeQuarantined, critical, what, do)
@@ -160,10 +164,12 @@ func (s subject) checkNode(c Cluster, n Node) {
 	// The node's answer is newer than its registration, which can lag by many seconds on a busy machine.
 	writable := n.Answer.Vitals != nil && n.Answer.Vitals.Writes.Outcome == insight.Accepted
 	if what, do := admin.WriteStop(s.cluster, n.WriteStop); what != "" && !writable {
-		if v := n.Answer.Vitals; v != nil && v.Writes.Outcome == insight.Standby {
+		severity := critical
+		if slices.ContainsFunc(c.Nodes, Node.answersAsStandby) { // it would refuse writes anyway
+			severity = warning
 			do = "This standby has the stop from its source, and would keep it after a switchover. Run `redoubt status` in the primary region, and follow its advice there."
 		}
-		s.advise(condition.WritesStopped, critical, "writes to "+n.ID+" are "+what, do)
+		s.advise(condition.WritesStopped, severity, "writes to "+n.ID+" are "+what, do)
 	}
 	if slow := n.SlowScript; slow.Name != "" && !writable {
 		s.advise(condition.ScriptBlocksNode, critical, fmt.Sprintf("%s is blocked by %s", n.ID, slow), "Send "+slow.KillCommand()+" to "+n.Address+", which rolls back its writes.")

@@ -75,6 +75,7 @@ func pathCases() []deriveCase {
 		{"full log of a full etcd", "critical EtcdSpace a", func(f *fixture) { f.refusing(insight.LogFull).machine.Vitals.EtcdFull = true }},
 		{"probed script", "critical ScriptBlocksNode shop", func(f *fixture) { f.refusing(insight.BusyScript).cluster.Nodes[0].SlowScript.Name = "x" }},
 		{"probed export", "critical WritesStopped shop", func(f *fixture) { f.refusing(insight.WritesStopped).cluster.Nodes[0].WriteStop.Target = "x" }},
+		{"standby of an export", "warning WritesStopped shop", func(f *fixture) { f.refusing(insight.Standby).cluster.Nodes[0].WriteStop.Target = "x" }},
 		{"probed standby", "", func(f *fixture) { f.refusing(insight.Standby) }},
 		{"probed import", "", func(f *fixture) { f.refusing(insight.Importing) }},
 		{"probed without a primary", "critical NoPrimary shop", func(f *fixture) { f.probing("abc", insight.NoPrimary, down).shard.Leader = nil }},

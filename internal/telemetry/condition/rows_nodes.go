@@ -99,9 +99,12 @@ var nodeRows = []Row{
 		Done: "`redoubt status` no longer shows `ScriptBlocksNode`.",
 	},
 	{
-		Code:   WritesStopped,
-		Area:   AreaNodes,
-		Levels: []Level{{Severity: Critical, When: "An export has stopped the cluster's writes, to switch to another server."}},
+		Code: WritesStopped,
+		Area: AreaNodes,
+		Levels: []Level{
+			{Severity: Critical, When: "An export has stopped the cluster's writes, to switch to another server."},
+			{Severity: Warning, When: "A standby has that stop from its source. Follow the steps in the primary region."},
+		},
 		Impact: "Writes to this cluster wait or fail, and reads continue. After a switch, those reads lack the target's newer writes.",
 		Steps: []string{
 			"Run `redoubt export --cluster {cluster} --status`, and read the `WRITES` column.",
