@@ -214,6 +214,9 @@ func (s *Shard) mayVoteAgain(b ballot, applied wal.Position, judged int64) (int6
 	if left > 0 {
 		return 0, fmt.Errorf("%w: the previous primary may still serve requests for another %v", ErrLeaderExists, left)
 	}
+	if id, _ := s.HeadStart(); id != "" { // the caller has not seen the request yet
+		return 0, fmt.Errorf("%w: the previous primary %s has asked for a head start", ErrLeaderExists, id)
+	}
 	return rev, nil
 }
 

@@ -26,10 +26,16 @@ type keeper struct {
 	slow          slowReporter
 }
 
+// signAfter is how long a lost term leaves its signature to Close or Resign, so that AskForHeadStart can come first.
+const signAfter = 100 * time.Millisecond
+
 // keepAlive renews the lease until the term is lost, then signs its end, so that
 // the next primary need not wait for the lease to expire.
 func (t *Term) keepAlive() {
 	t.keeper.run(t.ctx)
+	if backoff.Sleep(t.closing, signAfter) != nil {
+		return
+	}
 	ctx, cancel := context.WithTimeout(t.closing, t.lease.ttl)
 	defer cancel()
 	if err := t.sign(ctx); err != nil && t.closing.Err() == nil {

@@ -91,6 +91,16 @@ func (s *Shard) CampaignWait(applied wal.Position) time.Duration {
 	return left
 }
 
+// HeadStart returns the last primary if it has asked to campaign first, and a revision that identifies the request.
+func (s *Shard) HeadStart() (nodeID string, request int64) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if !s.before.renewal.HeadStart {
+		return "", 0
+	}
+	return s.before.renewal.NodeID, s.before.rev
+}
+
 // Heard tells whether l, who leads as far as this node knows, has been heard of within its
 // lease. If not, it is gone or this node has lost touch with etcd. Who writes no renewals
 // counts as heard of.

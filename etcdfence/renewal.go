@@ -23,6 +23,8 @@ type renewal struct {
 	Lease   int64  `json:"lease"`          // the term's first
 	TTL     int64  `json:"ttl"`            // of the lease, in seconds
 	Over    bool   `json:"over,omitempty"` // the term has ended: the node answers no more
+
+	HeadStart bool `json:"head_start,omitempty"` // only with Over; see Term.AskForHeadStart
 }
 
 func newRenewal(c Candidate, l lease) renewal {
@@ -86,6 +88,7 @@ const endPause = 100 * time.Millisecond
 // holds is gone then; it ends by itself.
 func (s *Shard) endTerm(ctx context.Context, id clientv3.LeaseID, r renewal) error {
 	sign := clientv3.OpPut(s.k.renewed, mustJSON(r.signed()))
+	r.HeadStart = false // as it was written during the term
 	txn := clientv3.OpTxn(
 		[]clientv3.Cmp{clientv3.Compare(clientv3.LeaseValue(s.k.leader), "=", id)},
 		[]clientv3.Op{sign, clientv3.OpDelete(s.k.leader), clientv3.OpDelete(s.k.primary), clientv3.OpDelete(s.k.handover)},

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"math"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/redoubtdb/redoubt/internal/base/backoff"
@@ -44,6 +45,8 @@ type Term struct {
 	trimMu   sync.Mutex   // one trim at a time
 	endMu    sync.Mutex   // one end at a time; guards signed
 	signed   bool
+
+	headStart atomic.Bool
 
 	mu sync.Mutex
 	window
@@ -164,6 +167,11 @@ func (t *Term) HeadLimit() int64 {
 	return t.s.o.HeadLimit
 }
 
+// AskForHeadStart, before Resign or Close, asks the other nodes to let this one campaign first (Shard.HeadStart).
+// The request is part of the signature, so a node that has crashed or is cut off delays no failover. Safety does
+// not depend on it, and older nodes ignore it.
+func (t *Term) AskForHeadStart() { t.headStart.Store(true) }
+
 // Resign gives up the shard: from its first moment on Valid is false, then that is
 // signed, so that another node may lead at once. Commit what should be kept before.
 // When ctx ends first the lease lives until it expires; another call tries on.
@@ -242,8 +250,10 @@ func (t *Term) sign(ctx context.Context) error {
 			return fmt.Errorf("end term: %w", errors.Join(ctx.Err(), err))
 		}
 	}
+	last := t.renewal
+	last.HeadStart = t.headStart.Load()
 	for _, id := range t.keeper.leases() {
-		if err := t.s.endTerm(ctx, id, t.renewal); err != nil {
+		if err := t.s.endTerm(ctx, id, last); err != nil {
 			return err
 		}
 	}

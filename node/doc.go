@@ -30,7 +30,8 @@
 // A replica campaigns when the shard has no primary and it has applied the whole log. A node that has just
 // stepped down in a planned failover, or that is not the named successor, waits 2 s. The winner appends its
 // epoch's opening entry before it serves. When its term ends, a primary closes every connection that waits
-// for a commit. If it has executed anything that is not committed, it drops its data and reloads.
+// for a commit. If it has executed anything that is not committed, it serves nothing until it has committed that
+// in a later term (package internal/coord/kept), or has reloaded.
 //
 // # Back-pressure
 //

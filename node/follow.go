@@ -12,6 +12,7 @@ import (
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/base/backoff"
 	"github.com/redoubtdb/redoubt/internal/base/broken"
+	"github.com/redoubtdb/redoubt/node/internal/coord/kept"
 	"github.com/redoubtdb/redoubt/node/internal/engine"
 	"github.com/redoubtdb/redoubt/node/internal/ops/repair"
 	"github.com/redoubtdb/redoubt/s3segments"
@@ -26,7 +27,7 @@ var errVacant = errors.New("node: the shard has no primary")
 const standBackFor = 2 * time.Second
 
 // follow keeps the node a replica until it has won a campaign; it then returns
-// the term. errReload means that the data must be loaded anew.
+// the term. errReload means that the data must be loaded again. After any error, kept writes must be discarded.
 func (n *Node) follow(ctx context.Context) (*etcdfence.Term, error) {
 	defer thawAtEnd(ctx, n.engine, n.repair.Irreplaceable)()
 	for {
@@ -37,13 +38,16 @@ func (n *Node) follow(ctx context.Context) (*etcdfence.Term, error) {
 		fctx, cancel := context.WithCancelCause(ctx)
 		var refused error // outranks a concurrent cancellation, because the entry was applied in part
 		f.apply = func(e *wal.Entry) error {
+			if n.kept.Held() {
+				return n.kept.Match(e)
+			}
 			err := n.apply(fctx, e)
 			if repair.Quarantines(err) {
 				refused = fmt.Errorf("entry %d: %w", e.Seq, err)
 			}
 			return err
 		}
-		f.vacant = func() { cancel(errVacant) }
+		f.end = cancel
 		f.again = time.AfterFunc(time.Hour, f.reconsider)
 		f.again.Stop()
 		unwatch := n.repair.Interrupt(func() { cancel(repair.ErrQuarantine) })
@@ -59,7 +63,10 @@ func (n *Node) follow(ctx context.Context) (*etcdfence.Term, error) {
 			if err = n.mayContinueLog(ctx, f.applied().Seq); err == nil {
 				var term *etcdfence.Term
 				if term, err = n.campaign(ctx, f.applied()); term != nil {
-					return term, nil
+					if err = n.kept.Check(term.Sealed()); err == nil {
+						return term, nil
+					}
+					n.closeTerm(ctx, term)
 				}
 			}
 		}
@@ -67,6 +74,12 @@ func (n *Node) follow(ctx context.Context) (*etcdfence.Term, error) {
 		case ctx.Err() != nil:
 			return nil, ctx.Err()
 		case err == nil, errors.Is(context.Cause(fctx), repair.ErrQuarantine):
+		case errors.Is(context.Cause(fctx), kept.ErrOvertaken):
+			if n.kept.Held() { // unless the last of them has matched since
+				return nil, context.Cause(fctx)
+			}
+		case n.kept.Held(): // only another primary trims past them, and a stranded node would serve them
+			return nil, err
 		case errors.Is(err, etcdfence.ErrTrimmed):
 			if err := n.trackingLeader(ctx, n.readSegments); err != nil {
 				return nil, err
@@ -95,7 +108,7 @@ func thawAtEnd(ctx context.Context, e *engine.Engine, irreplaceable func() bool)
 }
 
 // campaign tries to become the primary of the log that was applied so far.
-// Neither a term nor an error: somebody else was first, or there is more of the
+// Neither a term nor an error: another node was first, or there is more of the
 // log to apply.
 func (n *Node) campaign(ctx context.Context, applied wal.Position) (*etcdfence.Term, error) {
 	c := etcdfence.Candidate{NodeID: n.cfg.NodeID, Address: n.announce.any, TLSAddress: n.announce.tls, AZ: n.cfg.AZ}
@@ -160,10 +173,10 @@ func (n *Node) readSegments(ctx context.Context) error {
 // follower is what a replica does with what Follow delivers. Its methods are
 // called from one goroutine; reconsider from a timer's.
 type follower struct {
-	n      *Node
-	apply  func(*wal.Entry) error
-	vacant func()
-	again  *time.Timer // calls reconsider once set
+	n     *Node
+	apply func(*wal.Entry) error
+	end   context.CancelCauseFunc
+	again *time.Timer // calls reconsider once set
 	// told and caughtUp: this Follow has said who leads and has delivered
 	// everything. Before, what the node remembers may be long past.
 	told, caughtUp atomic.Bool
@@ -216,7 +229,7 @@ func (f *follower) Leader(l *etcdfence.Leader) {
 		f.n.placement.sawPrimary(l.NodeID)
 	}
 	if l != nil && l.NodeID != f.n.cfg.NodeID {
-		f.n.standBackUntil.Store(nil) // somebody else has taken over
+		f.n.standBackUntil.Store(nil) // another node has taken over
 	}
 	f.told.Store(true)
 	f.reconsider()
@@ -227,7 +240,9 @@ func (f *follower) CaughtUp(tail uint64) {
 	if !f.n.ready.Load() && !f.n.member.AdmitData() {
 		return
 	}
-	f.n.caughtUp(tail)
+	if !f.n.kept.Held() {
+		f.n.caughtUp(tail)
+	}
 	if f.n.leader.Leader() != nil {
 		f.n.offLog.Store(false) // nobody leads a log that others have outrun
 	}
@@ -268,7 +283,7 @@ func (f *follower) reconsider() {
 			f.again.Reset(wait)
 			return
 		}
-		f.vacant()
+		f.end(errVacant)
 	case mayCampaign(ready, led, back, back):
 		f.again.Reset(time.Until(back))
 	}
@@ -277,6 +292,9 @@ func (f *follower) reconsider() {
 // Sealed hears how far the log is sealed.
 func (f *follower) Sealed(s etcdfence.Sealed) {
 	f.n.sealed.Store(s.Seq)
+	if err := f.n.kept.Check(s); err != nil {
+		f.end(err)
+	}
 	_ = f.n.region.Observe(s) // region.watch acts on a rewind
 	if broken.Is(broken.UnreadTail) && f.unread != nil && f.unread.Seq <= s.Seq {
 		f.Entry(nil) // or a shard at rest would never be caught up with

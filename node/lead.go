@@ -9,7 +9,8 @@ import (
 
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/base/broken"
-	"github.com/redoubtdb/redoubt/internal/slot/migration"
+	"github.com/redoubtdb/redoubt/node/internal/coord/kept"
+	"github.com/redoubtdb/redoubt/node/internal/engine"
 	"github.com/redoubtdb/redoubt/snapshot"
 	"github.com/redoubtdb/redoubt/wal"
 )
@@ -25,8 +26,8 @@ const settleFor = 100 * time.Millisecond
 var errHandover = errors.New("node: planned failover")
 
 // lead is one term as primary, from the epoch's opening entry to its end. It
-// returns nil when the node can go on as a replica with the data it has, and
-// errReload when it executed what was not committed.
+// returns nil when the node can follow the log with the data it has, and
+// errReload when it has dropped uncommitted writes.
 func (n *Node) lead(ctx context.Context, term *etcdfence.Term) error {
 	previous := term.Tail().Epoch
 	first := previous <= snapshot.ImportEpoch // nobody has led it yet
@@ -39,6 +40,9 @@ func (n *Node) lead(ctx context.Context, term *etcdfence.Term) error {
 	if err != nil {
 		n.elected.Store(false)
 		n.log.Warn("lost the term before it began", "epoch", term.Epoch(), "err", err)
+		if n.kept.Held() && lost(term.Err()) {
+			claimNextTerm(n, term)
+		}
 		n.closeTerm(ctx, term)
 		return nil
 	}
@@ -48,20 +52,32 @@ func (n *Node) lead(ctx context.Context, term *etcdfence.Term) error {
 	n.engine.Broker.Stream.AwaitEnd(lastMessagesBeforeTerm)
 	lctx, cancel := context.WithCancelCause(ctx)
 	n.insights.TermBegan(term.Epoch())
-	p := n.promote(term, cancel, first, slots)
-	n.log.Info("primary", "epoch", term.Epoch(), "seq", n.engine.Position().Seq)
-	n.considerHandover()
-
+	p := n.newLeadership(term, cancel, first)
 	var duties sync.WaitGroup
 	duty := func(run func(context.Context)) {
 		duties.Add(1)
 		go func() { defer duties.Done(); run(lctx) }()
 	}
+	duty(func(ctx context.Context) { n.seal(ctx, p) }) // kept writes may need room in the head
+	if n.kept.Held() {
+		if err := finishKept(lctx, n, p); err != nil {
+			cancel(nil)
+			duties.Wait()
+			return abandonTerm(ctx, n, term, err)
+		}
+	}
+	p.begin(n, func() {
+		n.engine.Lead(p)
+		n.engine.BeginMoves(term.Sealed().EpochBase, slots)
+	})
+	n.caughtUp(n.engine.AppliedSeq()) // a node with kept writes was not until now
+	n.log.Info("primary", "epoch", term.Epoch(), "seq", n.engine.Position().Seq)
+	n.considerHandover()
+
 	ending := make(chan struct{})
 	duty(func(ctx context.Context) { n.region.awaitEnd(ctx, p, ending) })
 	duty(n.engine.ExpireLoop)
 	duty(n.engine.EvictLoop)
-	duty(func(ctx context.Context) { n.seal(ctx, p) })
 	duty(func(ctx context.Context) { n.checkLog(ctx, p) })
 	duty(func(ctx context.Context) { n.scrubbing.run(ctx, &n.cfg, n.store, n.shard, n.log, false) })
 	duty(func(ctx context.Context) { n.raiseLevel(ctx, p) })
@@ -93,7 +109,11 @@ func (n *Node) lead(ctx context.Context, term *etcdfence.Term) error {
 		n.drain(p)
 	}
 	drained := time.Since(began)
+	p.deposed = !planned && lost(term.Err())
 	clean := n.demote(p)
+	if n.kept.Held() {
+		claimNextTerm(n, term)
+	}
 	if switchover && clean {
 		n.region.endLog(lctx, p, n.region.Mode())
 	}
@@ -101,7 +121,7 @@ func (n *Node) lead(ctx context.Context, term *etcdfence.Term) error {
 	duties.Wait()
 	n.endTerm(ctx, term, planned && !switchover) // after a switchover, the same node should lead
 	n.log.Info("stepped down as primary", "epoch", term.Epoch(), "drained in", drained, "took", time.Since(began))
-	if !clean {
+	if !clean && !n.kept.Held() {
 		return errReload
 	}
 	return nil
@@ -114,20 +134,24 @@ func (n *Node) openEpoch(ctx context.Context, term *etcdfence.Term) error {
 		n.engine.Skip(term.Tail())
 	}
 	e := n.engine.Position().Next(wal.KindEpochOpened, term.Epoch(), n.clock.Now().UnixMilli(), []byte(n.cfg.NodeID))
+	apply := n.engine.Apply
+	if n.kept.Held() {
+		e, apply = n.kept.Opening(term.Epoch(), n.cfg.NodeID), n.kept.Match
+	}
 	if err := term.Append(ctx, e); err != nil {
 		return fmt.Errorf("open epoch %d: %w", term.Epoch(), err)
 	}
-	return n.engine.Apply(e)
+	return apply(e)
 }
 
-// promote makes the engine execute writes.
-func (n *Node) promote(term *etcdfence.Term, end context.CancelCauseFunc, first bool, slots *migration.State) *leadership {
+// newLeadership starts the log of an opened term, which begins with the kept writes.
+func (n *Node) newLeadership(term *etcdfence.Term, end context.CancelCauseFunc, first bool) *leadership {
 	e := n.engine
 	at := e.Position() // only this goroutine applies entries
 	p := &leadership{term: term, end: end, first: first, away: n.store.Outage, level: e.Level, refuse: n.cfg.RefuseWrites, sealer: n.newSealer(term, at)}
 	p.headAtMost.Store(term.HeadBytes())
 	n.chooseKey(p)
-	p.appender = wal.NewAppender(reservedWriter{term}, term.Epoch(), at, wal.AppenderConfig{
+	cfg := wal.AppenderConfig{
 		MaxBatch: n.cfg.MaxBatch, MaxQueue: p.queueLimit(), Stored: etcdfence.StoredBytes, Level: e.Level, Encrypter: p.encrypter.Load,
 		InFlight: n.cfg.AppendsInFlight, Now: n.clock.Now,
 		Committed: func(at wal.Position) {
@@ -137,12 +161,13 @@ func (n *Node) promote(term *etcdfence.Term, end context.CancelCauseFunc, first 
 			p.warnHead(n.log)
 		},
 		Appended: n.appended,
-	})
+	}
+	if n.kept.Held() {
+		p.appender = n.kept.Resume(reservedWriter{term}, cfg)
+	} else {
+		p.appender = wal.NewAppender(reservedWriter{term}, term.Epoch(), at, cfg)
+	}
 	p.progress = p.appender
-	p.begin(n, func() {
-		e.Lead(p)
-		e.BeginMoves(term.Sealed().EpochBase, slots)
-	})
 	return p
 }
 
@@ -187,23 +212,35 @@ func (n *Node) stopWriting() {
 
 // demote ends the term in the engine. It reports whether all that was
 // executed is committed, so that the data is a prefix of the log; otherwise the
-// data was dropped.
+// data was dropped, or its writes are kept.
 func (n *Node) demote(p *leadership) (clean bool) {
 	n.stopWriting()
 	var tail wal.Position
-	if p.standby {
+	var unfinished *wal.Unfinished
+	switch {
+	case p.standby:
 		tail = n.engine.Position()
-	} else {
+	case p.deposed:
+		unfinished = p.appender.Suspend()
+		tail = p.appender.Tail()
+	default:
 		p.appender.Close()
 		tail = p.appender.Tail()
 	}
+	keep := unfinished != nil && kept.Eligible(unfinished, p.term.Sealed())
 
 	irreplaceable := n.repair.Irreplaceable()
 	n.engine.Interrupt()
 	n.engine.Irreplaceable = irreplaceable
+	keep = keep && engine.Keep(n.engine, tail.Seq+uint64(unfinished.Len()))
 	clean = n.engine.StepDown(tail, p.term.LeaseLeft())
 	if !clean {
 		n.dropped.Store(&tail)
+	}
+	if !clean && keep {
+		n.ready.Store(false)
+		n.load.started.Store(time.Now().Unix())
+		n.kept.Keep(unfinished, p.term.Sealed())
 	}
 	n.leading.Store(nil)
 	n.elected.Store(false)

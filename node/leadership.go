@@ -19,6 +19,7 @@ type leadership struct {
 	progress logProgress
 	appender *wal.Appender
 	first    bool // the shard had no primary before
+	deposed  bool // the term has ended because its lease was lost
 	warned   bool // warnHead has, and it has not become better since
 
 	encrypter atomic.Pointer[wal.Encrypter] // nil: entries are in plain text

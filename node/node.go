@@ -16,6 +16,7 @@ import (
 	"github.com/redoubtdb/redoubt/internal/storage/rescue"
 	"github.com/redoubtdb/redoubt/internal/storage/snapsocket"
 	"github.com/redoubtdb/redoubt/node/internal/cluster"
+	"github.com/redoubtdb/redoubt/node/internal/coord/kept"
 	"github.com/redoubtdb/redoubt/node/internal/coord/membership"
 	"github.com/redoubtdb/redoubt/node/internal/engine"
 	"github.com/redoubtdb/redoubt/node/internal/forward/channel"
@@ -57,6 +58,7 @@ type Node struct {
 	sentinelAt  string           // where others are told that it is
 	rescuer     *rescuer
 	repair      *repair.Repairer
+	kept        *kept.Writes
 	metrics     *metrics.Metrics
 	defrag      *defrag.Defragmenter
 	insights    *insights.Collector
@@ -103,7 +105,7 @@ type Node struct {
 	standBackUntil atomic.Pointer[time.Time]       // with its monotonic reading; nil: it does not stand back
 	request        atomic.Pointer[handoverRequest] // the last one heard of
 	changed        chan struct{}                   // the role changed: register anew
-	dropped        atomic.Pointer[wal.Position]    // committed, of data that was dropped; nil: none was
+	dropped        atomic.Pointer[wal.Position]    // committed, of the last data that had uncommitted writes or was dropped; nil: none
 	untold         sync.WaitGroup                  // ends of terms that etcd is yet to be told of
 
 	closeOnce sync.Once
@@ -171,6 +173,7 @@ func New(cfg Config) (*Node, error) {
 		return nil, errors.Join(fmt.Errorf("node: %w", err), ln.Close())
 	}
 	n.repair = newRepairer(n)
+	n.kept = newKeptWrites(n)
 	n.rescuer = newRescuer(n, tail)
 	n.server = server.New(n.engine, server.Config{
 		Settings: &n.settings.Settings, Listeners: ln, Nodes: n.takesClients(ln.Files), Moved: n.moveOnward(), Handshake: cfg.TLS.Handshake, Logger: n.log,
@@ -290,6 +293,8 @@ func (n *Node) runRoles(ctx context.Context) error {
 			var term *etcdfence.Term
 			if term, err = n.follow(ctx); err == nil {
 				err = n.region.lead(ctx, term)
+			} else if n.kept.Held() && ctx.Err() == nil {
+				err = discardKept(n, err)
 			}
 		case repair.Quarantines(err):
 			why := err

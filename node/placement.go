@@ -25,14 +25,16 @@ const (
 type placement struct {
 	sharded atomic.Bool // nodes of other shards are registered
 
-	mu          sync.Mutex
-	etcd        etcdfence.Members // as last probed
-	distance    locality.Distance
-	decision    locality.Decision     // zero unless the node is the primary
-	lastPrimary string                // ID
-	requests    [2]etcdfence.Handover // the last one of each of the two latest epochs that had any, newest first
-	yieldedIn   int64                 // the epoch after which the node last gave another a head start
-	yieldUntil  time.Time
+	mu           sync.Mutex
+	etcd         etcdfence.Members // as last probed
+	distance     locality.Distance
+	decision     locality.Decision     // zero unless the node is the primary
+	lastPrimary  string                // ID
+	requests     [2]etcdfence.Handover // the last one of each of the two latest epochs that had any, newest first
+	yieldedIn    int64                 // the epoch after which the node last gave another a head start
+	yieldUntil   time.Time
+	granted      int64 // the last request of a deposed primary for a head start
+	grantedUntil time.Time
 }
 
 // heard records a request for a planned failover. Two watches deliver them, so they may repeat.
@@ -132,14 +134,26 @@ func (n *Node) localityOfPeers() (peers []locality.Node) {
 }
 
 // headStartLeft is how much longer a replica that could campaign leaves the shard to one that is nearer to etcd's
-// leader, or more reliable. It does so once after each term.
+// leader or more reliable, or to a deposed primary that would otherwise reload. It does so once after each term.
 func (n *Node) headStartLeft(lastEpoch int64) time.Duration {
 	lastChoice := n.repair.Yield(lastEpoch, n.timekeeper.Describe())
+	deposed, asked := n.shard.HeadStart()
 	p := &n.placement
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	request := p.request(lastEpoch)
 	named := request != nil && request.To == n.cfg.NodeID
+	if deposed == n.cfg.NodeID {
+		return 0
+	}
+	if deposed != "" && !named {
+		if p.granted != asked {
+			p.granted, p.grantedUntil = asked, time.Now().Add(keptHeadStart)
+		}
+		if left := time.Until(p.grantedUntil); left > 0 {
+			return left
+		}
+	}
 	if !named && lastChoice > 0 {
 		return lastChoice
 	}

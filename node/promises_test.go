@@ -90,14 +90,14 @@ func heldNode(t *testing.T, change func(*Config)) (*Node, *heldKV) {
 	return n, kv
 }
 
-// Invariant 10: when the term ends before the commit, what was executed is not
-// served by anybody: those who wait are cut and the value is the old one.
-func TestUncommittedWritesAreDroppedWithTheTerm(t *testing.T) {
+// Invariant 10: when the term ends before the commit, waiting clients are closed, and the write is not served
+// until the next term has committed it.
+func TestUncommittedWritesAreHiddenAfterTheTerm(t *testing.T) {
 	t.Parallel()
 	n, kv := heldNode(t, nil)
 	writer, reader := talk(t, n), talk(t, n)
 	writer.Ask("SET k old")
-	before := n.engine.Position().Epoch
+	before, data := n.engine.Position().Epoch, n.engine.DataID.Load()
 	kv.close()
 	writer.Send("SET k new")
 	writer.Waits(1)
@@ -113,6 +113,10 @@ func TestUncommittedWritesAreDroppedWithTheTerm(t *testing.T) {
 			t.Fatalf("the %s of an uncommitted value got %q, %v", name, got, err)
 		}
 	}
+	late := talk(t, n)
+	if got := late.Ask("READONLY") + late.Ask("GET k"); !strings.HasPrefix(got, "+OK-LOADING") {
+		t.Fatalf("between the terms, a read got %q", got)
+	}
 	kv.release()
 	testenv.Eventually(t, 20*time.Second, "a new term", func(context.Context) error {
 		n.engine.Lock()
@@ -123,8 +127,11 @@ func TestUncommittedWritesAreDroppedWithTheTerm(t *testing.T) {
 		return nil
 	})
 	again := talk(t, n)
-	if got := again.Ask("GET k") + again.Line(); got != "$3old" {
+	if got := again.Ask("GET k") + again.Line(); got != "$3new" {
 		t.Fatalf("after the new epoch k is %q", got)
+	}
+	if n.engine.DataID.Load() != data {
+		t.Fatal("the node has reloaded")
 	}
 }
 

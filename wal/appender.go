@@ -78,6 +78,10 @@ type batch struct {
 	parts   [][]byte // of a large unit, which is alone; put together when its turn comes
 	size    int      // bytes of the payload or the parts
 	stored  int64    // what they take of the head, at most
+
+	closed  int64    // when it stopped taking units, Unix milliseconds
+	sent    Position // of its entry, once the log may have that
+	resumed bool     // it is from an earlier epoch, see Unfinished
 }
 
 // join makes the payload of a large unit's parts.
@@ -123,18 +127,20 @@ type Appender struct {
 
 	commitMu sync.Mutex // keeps the calls of Committed in order; taken before mu
 
-	mu      sync.Mutex
-	tail    Position
-	flights []flight // after tail, oldest first
-	pacer   pacer
-	cork    cork
-	pacing  bool     // the next sender waits for its turn, and further units need not wake it
-	full    []*batch // closed batches, oldest first
-	open    *batch   // takes the next unit; its seq follows the last of full
-	wanted  int      // units in open that gather waits for, and before which it is not woken; 0: it does not
-	err     error
-	room    chan struct{} // closed when queued falls below MaxQueue; nil: nobody waits
-	waiters []waiter
+	mu       sync.Mutex
+	tail     Position
+	tailTime int64    // of that entry, or when the Appender started
+	flights  []flight // after tail, oldest first
+	taken    *batch   // between flights and full, while it waits for room or a spill; nil: none
+	pacer    pacer
+	cork     cork
+	pacing   bool     // the next sender waits for its turn, and further units need not wake it
+	full     []*batch // closed batches, oldest first
+	open     *batch   // takes the next unit; its seq follows the last of full
+	wanted   int      // units in open that gather waits for, and before which it is not woken; 0: it does not
+	err      error
+	room     chan struct{} // closed when queued falls below MaxQueue; nil: nobody waits
+	waiters  []waiter
 }
 
 type waiter struct {
@@ -145,6 +151,12 @@ type waiter struct {
 // NewAppender starts an Appender that continues the log after tail under
 // epoch. The caller has appended the epoch's opening entry already.
 func NewAppender(w Writer, epoch int64, tail Position, cfg AppenderConfig) *Appender {
+	a, start := newAppender(w, epoch, tail, cfg)
+	start()
+	return a
+}
+
+func newAppender(w Writer, epoch int64, tail Position, cfg AppenderConfig) (_ *Appender, start func()) {
 	if cfg.MaxBatch <= 0 {
 		cfg.MaxBatch = 512 << 10
 	}
@@ -172,11 +184,10 @@ func NewAppender(w Writer, epoch int64, tail Position, cfg AppenderConfig) *Appe
 	a := &Appender{
 		w: pipeline, cfg: cfg, epoch: epoch, cancel: cancel, tail: tail, pacer: pacer{fixed: cfg.InFlight},
 		wake: make(chan struct{}, 1), done: make(chan struct{}),
-		open: &batch{seq: tail.Seq + 1},
+		open: &batch{seq: tail.Seq + 1}, tailTime: cfg.Now().UnixMilli(),
 	}
 	a.committed.Store(tail.Seq)
-	go a.run(ctx)
-	return a
+	return a, func() { go a.run(ctx) }
 }
 
 // Add queues a unit and returns the seq of the entry it will be in. The unit's
@@ -271,6 +282,7 @@ func (a *Appender) closeBatch() {
 	if len(a.full) >= longQueue {
 		a.open.shrink()
 	}
+	a.open.closed = a.cfg.Now().UnixMilli()
 	a.full = append(a.full, a.open)
 	a.open = &batch{seq: a.open.seq + 1, payload: bufpool.Get(len(a.open.payload))}
 }
@@ -322,6 +334,13 @@ func (a *Appender) Tail() Position {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	return a.tail
+}
+
+// TailTime is the time of the last committed entry, or of the Appender's start, in Unix milliseconds.
+func (a *Appender) TailTime() int64 {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return a.tailTime
 }
 
 // Executed is the seq that the last added unit is or was in; equal to

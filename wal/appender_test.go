@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"sync"
 	"testing"
+	"time"
 )
 
 // gatedWriter is a Writer whose every append waits for the test's answer.
@@ -241,7 +242,7 @@ func TestConcurrentAddsKeepOrderAndAreComplete(t *testing.T) {
 
 // A long queue takes little more memory than its bytes, whatever the sizes of its units.
 func TestLongQueueIsCompact(t *testing.T) {
-	a := &Appender{open: &batch{}, cfg: AppenderConfig{MaxBatch: 4096, Stored: func(int) int64 { return 0 }}} // no sender
+	a := &Appender{open: &batch{}, cfg: AppenderConfig{Now: time.Now, MaxBatch: 4096, Stored: func(int) int64 { return 0 }}} // no sender
 	for i := range 40 * longQueue {
 		var u Unit
 		u.Add(0, make([]byte, i%2*4200))

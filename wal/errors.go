@@ -3,8 +3,8 @@ package wal
 import "errors"
 
 var (
-	// ErrFenced: the epoch no longer owns the shard. What had been executed
-	// under it and not committed must be dropped.
+	// ErrFenced: the epoch no longer owns the shard. What was executed under it and not
+	// committed must not be served; see Unfinished.
 	ErrFenced = errors.New("wal: fenced")
 	// ErrHeadFull: the entry would take the head past its limit in bytes. The
 	// append can be tried again once segments were sealed and the head trimmed.

@@ -26,6 +26,7 @@ func (s serial) Begin(ctx context.Context, e *Entry) (func() error, error) {
 type flight struct {
 	*batch
 	at    Position
+	time  int64 // of the entry
 	began time.Time
 }
 
@@ -137,7 +138,7 @@ func (a *Appender) take(now time.Time) (b *batch, alone bool, wait time.Duration
 	}
 	b = a.full[0]
 	a.full[0] = nil
-	a.full = a.full[1:]
+	a.full, a.taken = a.full[1:], b
 	return b, a.pacer.depth() == 1, 0
 }
 
@@ -145,6 +146,11 @@ func (a *Appender) take(now time.Time) (b *batch, alone bool, wait time.Duration
 func (a *Appender) entry(last Position, b *batch) (*Entry, error) {
 	b.join()
 	e := &Entry{Level: a.cfg.Level(), Kind: KindEffects, Epoch: a.epoch, Seq: last.Seq + 1, Time: a.cfg.Now().UnixMilli(), Prev: last.Chain, Payload: b.payload}
+	if b.resumed {
+		// That is after its own units, which a point-in-time recovery relies on, and before those of later entries,
+		// which may prolong a key.
+		e.Time = b.closed
+	}
 	if c := a.cfg.Encrypter(); c != nil {
 		return c.Encrypt(e)
 	}
@@ -165,13 +171,14 @@ func (a *Appender) begin(ctx context.Context, last Position, b *batch) (flight, 
 	if err != nil {
 		return flight{}, nil, err
 	}
+	b.sent = e.Position()
 	for wait := fullRetryMin; ; wait = min(wait*2, fullRetryMax) {
-		f := flight{batch: b, at: e.Position(), began: time.Now()}
+		f := flight{batch: b, at: b.sent, time: e.Time, began: time.Now()}
 		finish, err := a.w.Begin(ctx, e)
 		if err == nil {
 			a.mu.Lock()
 			defer a.mu.Unlock()
-			a.flights = append(a.flights, f)
+			a.flights, a.taken = append(a.flights, f), nil
 			return f, finish, nil
 		}
 		if !errors.Is(err, ErrHeadFull) {
@@ -213,7 +220,7 @@ func (a *Appender) commitOldest() (Position, AppendStats) {
 	if a.pacer.observe(latency, f.size); a.pacing {
 		a.nudge()
 	}
-	a.tail = f.at
+	a.tail, a.tailTime = f.at, f.time
 	a.committed.Store(f.at.Seq)
 	a.stored.Add(-f.stored)
 	left := a.queued.Add(-int64(f.size))

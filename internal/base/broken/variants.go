@@ -19,6 +19,7 @@ const (
 	TrimFirst        Variant = "trim-first"
 	ShortSnapshot    Variant = "short-snapshot"
 	KeptDirty        Variant = "kept-dirty"
+	KeptBySeq        Variant = "kept-by-seq"
 	NewerFormat      Variant = "newer-format"
 	JoinedRequest    Variant = "joined-request"
 
@@ -78,7 +79,7 @@ type Info struct {
 // Staged reports whether the variant shows only in an arranged sequence of events. The simulation has a
 // scenario for each of these, and random faults are not expected to find them.
 func (v Variant) Staged() bool {
-	return v == AnyPredecessor || v == GapRetried || v == LateAnswerBelieved || v == UncountedFlights
+	return v == AnyPredecessor || v == GapRetried || v == LateAnswerBelieved || v == UncountedFlights || v == KeptBySeq
 }
 
 // Sharded reports whether the variant shows only while slots move between shards.
@@ -130,6 +131,7 @@ func All() []Info {
 		{TrimFirst, 8, "entries leave etcd before the segment that holds them is uploaded"},
 		{ShortSnapshot, 9, "a snapshot lacks the effects of the last entry that it says it holds"},
 		{KeptDirty, 10, "a deposed primary keeps what it executed and did not commit, and goes on as a replica"},
+		{KeptBySeq, 10, "a deposed primary takes any entry with the seq of an uncommitted write for that write"},
 		{NewerFormat, 11, "an entry of a newer format is taken for an empty one"},
 		{JoinedRequest, 14, "a fresh read takes the answer to the request that was under way when it came"},
 		{ServedAfterFence, 19, "the source of a move continues to answer from the keys that it keeps after the fence and the release"},

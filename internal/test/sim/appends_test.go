@@ -88,22 +88,9 @@ func retryAfterTrim(s *scene) error {
 // flightsFillTheHead has SPOP, whose effect names the members, outgrow its admission while another entry is in flight.
 // Each fits into the head alone.
 func flightsFillTheHead(s *scene) error {
-	random := func(kb int) []byte {
-		b := make([]byte, kb<<10)
-		_, _ = rand.Read(b)
-		return b
-	}
-	for range 10 {
-		s.must("SADD", "set", random(100))
-	}
-	time.Sleep(time.Second)
-	s.stopSealing()
-	for range 6 {
-		s.must("SET", "filler", random(500))
-	}
-	time.Sleep(3 * time.Second) // writes no longer wait for the sealer
+	s.nearlyFillTheHead()
 	blocked := s.overlap(fabric.Rule{From: s.primary.ID, To: memetcd.Host, Delay: 100 * time.Millisecond},
-		[]any{"SET", "filler", random(400)}, []any{"SPOP", "set", 9})
+		[]any{"SET", "filler", incompressible(400)}, []any{"SPOP", "set", 9})
 	bytes, err := s.Fence.HeadBytes(s.ctx)
 	s.ok(err)
 	if bytes > headLimit {
@@ -113,4 +100,24 @@ func flightsFillTheHead(s *scene) error {
 		s.t.Fatalf("SPOP did not wait for room: the head has %d bytes, %v", bytes, blocked)
 	}
 	return nil
+}
+
+// nearlyFillTheHead stores a set of ten members of 100 KiB, and then leaves about 1 MiB of the head free.
+func (s *scene) nearlyFillTheHead() (resumeSealing func()) {
+	for range 10 {
+		s.must("SADD", "set", incompressible(100))
+	}
+	time.Sleep(time.Second)
+	resumeSealing = s.stopSealing()
+	for range 6 {
+		s.must("SET", "filler", incompressible(500))
+	}
+	time.Sleep(3 * time.Second) // writes no longer wait for the sealer
+	return resumeSealing
+}
+
+func incompressible(kb int) []byte {
+	b := make([]byte, kb<<10)
+	_, _ = rand.Read(b)
+	return b
 }

@@ -22,6 +22,7 @@ var faults = map[string]struct {
 	"crash-primary":     {6, crashPrimary},
 	"lost-replies":      {0, lostReplies}, // see newPlan
 	"step-clock":        {0, stepClock},   // see newPlan
+	"etcd-pauses":       {0, etcdPauses},  // see newPlan
 	"stop-primary":      {2, stopPrimary},
 	"pause-primary":     {5, pausePrimary},
 	"planned-failover":  {6, plannedFailover},

@@ -138,6 +138,19 @@ func etcdElection(_ context.Context, f *fault) error {
 	return nil
 }
 
+// etcdPauses takes etcd away for longer than a lease, three times. The next pause may begin at any point of the election
+// and of the commit of the deposed primary's kept writes, which slow requests draw out.
+func etcdPauses(ctx context.Context, f *fault) error {
+	f.add(fabric.Rule{To: f.etcd().Host(), Delay: f.between(0, 100*time.Millisecond)})
+	for range 3 {
+		start := f.stopEtcd()
+		f.wait(lease, 2*lease)
+		start()
+		f.wait(0, lease)
+	}
+	return f.takeover(ctx)
+}
+
 // etcdOutage takes etcd down for minutes. A node may restart meanwhile.
 func etcdOutage(ctx context.Context, f *fault) error {
 	start := f.stopEtcd()

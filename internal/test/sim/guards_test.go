@@ -35,15 +35,17 @@ func readOfUncommittedWrite(s *scene) error {
 	return nil
 }
 
-// termEndsBeforeTheCommit lets the lease expire with a write in flight. The same node then wins the next term.
+// termEndsBeforeTheCommit lets the lease expire with a write in flight. The same node then wins the next term,
+// and must serve only what a node gets from the log.
 func termEndsBeforeTheCommit(s *scene) error {
 	s.must("SET", "k", "committed")
 	heal := s.cutFromEtcd(fabric.Drop)
-	s.unanswered("SET", "k", "uncommitted")
+	s.unanswered("SET", "k", "late")
 	time.Sleep(2 * lease)
 	heal()
 	s.awaitNextTerm()
-	return s.reads(s.primary, "k", "committed")
+	s.ok(s.reads(s.primary, "k", "late"))
+	return s.reads(s.addReplica(), "k", "late")
 }
 
 // crashAfterTheLastWrite promotes a replica whose last entry is an acknowledged write.

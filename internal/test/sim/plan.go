@@ -61,12 +61,12 @@ const (
 )
 
 // newPlan is for a standalone shard. Only that forwards clients, and each round checks their resumption.
-// Each round also ends with a wrong clock.
+// Each round also ends with repeated pauses of etcd, and a wrong clock.
 func newPlan(seed uint64) plan {
 	p := drawPlan(seed)
 	p.workloads = append(p.workloads, "once")
 	p.steps = slices.Insert(p.steps, int(seed%stepsPerRound), step{fault: "lost-replies"})
-	p.steps = append(p.steps, step{fault: "step-clock"})
+	p.steps = append(p.steps, step{fault: "etcd-pauses"}, step{fault: "step-clock"})
 	return p
 }
 
@@ -107,7 +107,7 @@ func newShardedPlan(seed uint64) plan {
 	}
 	// On a restored etcd, an idle shard would rightly continue, and lose its writes when the newest state comes back.
 	p.steps = slices.DeleteFunc(p.steps, func(s step) bool { return s.fault == "etcd-restored" })
-	p.steps = p.steps[:min(len(p.steps), stepsPerShardedRound)]
+	p.steps = append(p.steps[:min(len(p.steps), stepsPerShardedRound)], step{fault: "etcd-pauses"})
 	for i, s := range p.steps {
 		// These two write to the shard, which a new target does not allow yet.
 		if s.fault != "s3-outage" && s.fault != "lagging-replica" {

@@ -30,6 +30,7 @@ type forwarding struct {
 	primary, via, other *Node
 	metrics             map[string]*prometheus.Registry
 	admissions          atomic.Int64 // how many more checks find room in the log head
+	heal                func()       // ends the loss of messages that runExactlyOnce causes
 }
 
 const unlimitedAdmissions = math.MaxInt64
@@ -184,7 +185,7 @@ func runExactlyOnce(t *testing.T, committed bool, fail func(*forwarding)) {
 	if committed {
 		lost.To = f.via.ID
 	}
-	f.Fabric.Add(lost)
+	f.heal = f.Fabric.Add(lost)
 	for i, c := range resumedCases {
 		if c.during != "" {
 			clients[i].Send(strings.ReplaceAll(c.during, "|", "\r\n"))

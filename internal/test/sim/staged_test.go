@@ -16,6 +16,7 @@ var scenes = map[broken.Variant]func(*scene) error{
 	broken.EarlyReply:         uncommittedWrite,
 	broken.DirtyRead:          readOfUncommittedWrite,
 	broken.KeptDirty:          termEndsBeforeTheCommit,
+	broken.KeptBySeq:          overtakenWhileKept,
 	broken.UnreadTail:         crashAfterTheLastWrite,
 	broken.OldLogTrusted:      replicaHasTheLastCopy,
 	broken.JoinedRequest:      writeBetweenFreshReads,

@@ -58,10 +58,26 @@ func (w *recentWrites) reset(at LogPoint) {
 
 // opened notes the first entry of an epoch.
 func (w *recentWrites) opened(at LogPoint) {
+	if w.last.seq >= at.Seq {
+		w.postpone(at.Seq)
+	}
 	if w.epochs = append(w.epochs, at); len(w.epochs) > maxRecentEpochs {
 		w.epochs = slices.Delete(w.epochs, 0, 1)
 		w.floor = max(w.floor, w.epochs[0].Seq)
 	}
+}
+
+// postpone moves the changes from an entry on to the next one. They are kept writes, whose place an opening entry has taken.
+func (w *recentWrites) postpone(from uint64) {
+	for i := range w.ring {
+		if w.ring[i].seq >= from {
+			w.ring[i].seq++
+		}
+	}
+	if w.floor >= from {
+		w.floor++
+	}
+	w.last.seq++
 }
 
 // point returns the entry with a seq. Its epoch is unknownEpoch if that is too old.

@@ -112,3 +112,21 @@ func TestCarriedWatchFormat(t *testing.T) {
 		}
 	}
 }
+
+func TestKeptWritesFollowTheOpeningEntry(t *testing.T) {
+	var w recentWrites
+	w.reset(LogPoint{1, 10})
+	for seq := uint64(11); seq <= 12; seq++ {
+		w.begin()
+		w.touch(seq)
+		w.logged(seq)
+	}
+	opening := LogPoint{2, 12}
+	w.opened(opening)
+	if w.unchanged([]uint64{12}, opening, UnitPoint{}, 13) {
+		t.Error("a watch that began at the opening entry survives a kept write")
+	}
+	if !w.unchanged([]uint64{11}, LogPoint{1, 11}, UnitPoint{}, 13) {
+		t.Error("a committed write has moved too")
+	}
+}

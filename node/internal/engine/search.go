@@ -25,7 +25,7 @@ func (e *Engine) initSearch() {
 		Data: data, Builds: e.builds, HoldTimeout: e.Router.HoldTimeout,
 		InWritingUnit: func() bool { return e.depth > 0 && !e.Unwritten() && e.admission.granted() },
 		ReadPoint: func(cmd *command.Command, args [][]byte) (uint64, error) {
-			if e.term != nil && e.term.tainted {
+			if e.quarantined || e.term != nil && e.term.tainted {
 				return 0, errLoading
 			}
 			return e.dependsOn(cmd, args), nil

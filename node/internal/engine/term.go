@@ -6,7 +6,6 @@ import (
 
 	"github.com/redoubtdb/redoubt/internal/base/broken"
 	"github.com/redoubtdb/redoubt/node/command"
-	"github.com/redoubtdb/redoubt/node/keyspace"
 	"github.com/redoubtdb/redoubt/wal"
 )
 
@@ -43,6 +42,7 @@ type term struct {
 	leaving    bool   // a planned hand-over stopped writes
 	corked     bool   // the last argument of Cork
 	tainted    bool   // something was executed that the log did not take
+	kept       bool   // see Keep
 	standby    bool   // Term is a Standby
 }
 
@@ -103,7 +103,7 @@ func (e *Engine) Uncommitted(tail wal.Position) bool {
 }
 
 // StepDown ends the term, whose log ends at tail and takes nothing more. It reports whether
-// the data is a prefix of the log; otherwise the data is dropped (invariant 10 of
+// the data is a prefix of the log; otherwise it is dropped, or quarantined after Keep (invariant 10 of
 // docs/ARCHITECTURE.md). Those whose commands ran and are committed get their answer as long
 // as the lease stands, at most for left. The lock is held.
 func (e *Engine) StepDown(tail wal.Position, left time.Duration) (clean bool) {
@@ -123,14 +123,10 @@ func (e *Engine) StepDown(tail wal.Position, left time.Duration) (clean bool) {
 	e.unblockAll()
 	e.Broker.EndTerm(t.epoch, t.executed, t.generation)
 	e.Tracker.InvalidateAll()
-	if !clean && e.Irreplaceable {
+	if !clean && t.kept {
 		Quarantine(e)
-		e.indexes.Attach(keyspace.New(*e.ks.Config())) // no search in progress may see the uncommitted writes
 	} else if !clean {
-		e.log.Warn("discarding uncommitted writes", "executed", executed, "committed", tail.Seq)
-		e.role = Loading
-		e.Broker.Subscribers.CloseAll()
-		e.adopt(keyspace.New(*e.ks.Config()), wal.Position{})
+		DropUncommitted(e)
 	}
 	// Everything is committed and nobody else leads yet. They do not need the lock.
 	if clean && t.Valid() && !e.Commits.drain(left) {

@@ -6,6 +6,7 @@ import (
 	"io"
 
 	"github.com/redoubtdb/redoubt/node/command"
+	"github.com/redoubtdb/redoubt/node/internal/engine"
 	"github.com/redoubtdb/redoubt/node/keyspace"
 	"github.com/redoubtdb/redoubt/snapshot/rdb"
 )
@@ -40,6 +41,10 @@ func debugLoadAOF(x *command.Ctx) {
 // memory, if it is the same.
 func debugReplace(x *command.Ctx, read func() (*keyspace.Keyspace, error)) {
 	e := of(x).engine
+	if e.Role() == engine.Loading { // replacing the data would end its quarantine
+		x.Out.Error("LOADING Redis is loading the dataset in memory")
+		return
+	}
 	if !e.Unwritten() {
 		x.Out.Error("ERR this subcommand cannot follow a write in a transaction")
 		return
