@@ -6,14 +6,9 @@ import (
 	"crypto/cipher"
 	"crypto/hkdf"
 	"crypto/sha256"
-	"encoding/base64"
-	"encoding/hex"
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
-
-	"github.com/redoubtdb/redoubt/internal/base/textfile"
 )
 
 const (
@@ -38,25 +33,6 @@ func newFileKey(secret []byte) (key, error) {
 	}
 	aead, err := cipher.NewGCMWithRandomNonce(block)
 	return fileKey{name: fmt.Sprintf("file#%x", drawn[keySize:]), aead: aead}, err
-}
-
-// parseKey reads one key.
-func parseKey(b []byte) (secret []byte, ok bool) {
-	if len(b) == keySize {
-		// Plain text of this length is a password, or half a key.
-		return b, slices.ContainsFunc(b, func(c byte) bool { return c > '~' || c < '\t' })
-	}
-	decoded, err := textfile.Decode(b)
-	if err != nil {
-		return nil, false
-	}
-	text := strings.Trim(strings.Join(strings.Fields(string(decoded)), ""), `"'=`)
-	for _, decode := range []func(string) ([]byte, error){hex.DecodeString, base64.RawStdEncoding.DecodeString, base64.RawURLEncoding.DecodeString} {
-		if secret, err := decode(text); err == nil && len(secret) == keySize {
-			return secret, true
-		}
-	}
-	return nil, false
 }
 
 func (k fileKey) id() string { return k.name }

@@ -1,14 +1,11 @@
 package masterkey
 
 import (
-	"bytes"
 	"crypto/rand"
 	"fmt"
 	"io"
 	"os"
 	"slices"
-
-	"github.com/redoubtdb/redoubt/internal/base/textfile"
 )
 
 const (
@@ -49,19 +46,16 @@ func ReadFile(path string) (File, error) {
 	return parseFile(path, b)
 }
 
-// ParseFile is the inverse of Encode. It also accepts a single key as raw bytes or in base64.
+// ParseFile is the inverse of Encode. It also accepts base64, comments that begin with #, and a single key as raw bytes.
 func ParseFile(content []byte) (File, error) { return parseFile("a key file", content) }
 
 func parseFile(name string, content []byte) (f File, _ error) {
-	parts := [][]byte{content}
-	if text, err := textfile.Decode(content); err == nil && len(content) > keySize && bytes.Contains(text, []byte(furtherKey)) {
-		parts = bytes.Split(text, []byte(furtherKey))
+	secrets, err := parseSecrets(content)
+	if err != nil {
+		// A new key would not open the data, so the advice to generate one comes last.
+		return File{}, fmt.Errorf("%s: %w. If data is encrypted with this key, correct the file or restore your copy of it. For a new key, run `openssl rand -hex %d`", name, err, keySize)
 	}
-	for _, part := range parts {
-		secret, ok := parseKey(part)
-		if !ok {
-			return File{}, fmt.Errorf("%s must hold %d random bytes, raw, in hexadecimal or in base64; generate them with `openssl rand -hex %[2]d`", name, keySize)
-		}
+	for _, secret := range secrets {
 		k, err := newFileKey(secret)
 		if err != nil {
 			return File{}, err

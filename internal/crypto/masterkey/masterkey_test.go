@@ -39,6 +39,7 @@ func TestKeyFilesAsPeopleSaveThem(t *testing.T) {
 	for _, content := range []string{
 		text, text + "\n", "\xef\xbb\xbf" + strings.ToUpper(text) + "\r\n\r\n", `"` + text + `"`, text[:60] + "\n" + text[60:],
 		"\xff\xfe" + strings.Join(strings.Split(text+"\r\n", ""), "\x00") + "\x00",
+		"# shop, see also: the vault\r\n" + text + " # since März\n#" + text, "# shop\r" + text,
 		base64.StdEncoding.EncodeToString(raw[:]) + "\n", base64.RawURLEncoding.EncodeToString(raw[:]),
 	} {
 		if got := mustOpen(t, " "+keyFile(t, content)).ID(); got != want {
@@ -51,6 +52,23 @@ func TestKeyFilesAsPeopleSaveThem(t *testing.T) {
 	} {
 		if _, err := Open([]string{spec}); !errors.Is(err, ErrConfig) || strings.Contains(err.Error(), text[:32]) {
 			t.Errorf("%q: %v", spec, err)
+		}
+	}
+}
+
+func TestDamagedKeyFileNamesTheLine(t *testing.T) {
+	key := strings.Repeat("ab", 32)
+	for content, want := range map[string]string{
+		"# shop\n" + key[:50]:             "line 2 has 50 characters",
+		key + "\n\nalso: " + key[:63]:     "line 3 has 63 characters",
+		key + "\nalso:":                   "line 2 has 0 characters",
+		key + "\nrotated: May":            "line 2 is neither",
+		"O" + key[1:]:                     "line 1 has a character",
+		"#" + key + "\nalso: " + key:      "no key",
+		strings.Repeat("\x81", 32) + "\n": "33 bytes",
+	} {
+		if _, err := ParseFile([]byte(content)); err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), key[:8]) {
+			t.Errorf("%q: %v, want %q", content, err, want)
 		}
 	}
 }
@@ -100,8 +118,11 @@ func TestKMSThatRefusesIsNotAway(t *testing.T) {
 func FuzzParseKey(f *testing.F) {
 	f.Add([]byte(strings.Repeat("ab", 32)))
 	f.Fuzz(func(t *testing.T, b []byte) {
-		if secret, ok := parseKey(b); ok && len(secret) != keySize {
-			t.Fatalf("a key of %d bytes", len(secret))
+		secrets, _ := parseSecrets(b)
+		for _, secret := range secrets {
+			if len(secret) != keySize {
+				t.Fatalf("a key of %d bytes", len(secret))
+			}
 		}
 	})
 }

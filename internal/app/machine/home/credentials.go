@@ -28,6 +28,8 @@ type AccessKey struct {
 
 var (
 	keyLine = regexp.MustCompile(`(?im)^[ \t]*(?:export[ \t]+)?(AWS_ACCESS_KEY_ID|AWS_SECRET_ACCESS_KEY|AWS_SESSION_TOKEN)[ \t]*=(.*)$`)
+	// trailingComment follows white space, because a secret may contain its first character.
+	trailingComment = regexp.MustCompile(`[ \t]+[#;].*`)
 	// plainValue is what a credentials file can hold without quoting.
 	plainValue = regexp.MustCompile(`^[^\s"'#;]\S*$`)
 )
@@ -35,21 +37,32 @@ var (
 // ParseAccessKey reads an environment file, or a credentials file with one profile. Its errors quote nothing.
 func ParseAccessKey(text string) (AccessKey, error) {
 	values := map[string]string{}
-	for _, m := range keyLine.FindAllStringSubmatch(text, -1) {
-		name := strings.ToUpper(m[1])
-		if values[name] != "" {
-			return AccessKey{}, fmt.Errorf("it sets %s twice", name)
+	for i, line := range strings.Split(text, "\n") {
+		m := keyLine.FindStringSubmatch(line)
+		if m == nil {
+			continue
 		}
-		values[name] = strings.Trim(strings.TrimSpace(m[2]), `"'`)
+		name, value := strings.ToUpper(m[1]), strings.TrimSpace(trailingComment.ReplaceAllString(m[2], ""))
+		unclosed := strings.IndexAny(value, `"'`) == 0 && !strings.HasSuffix(value[1:], value[:1])
+		switch value = strings.Trim(value, `"'`); {
+		case values[name] != "":
+			return AccessKey{}, fmt.Errorf("it sets %s twice, again on line %d", name, i+1)
+		case value == "":
+		case name == sessionVariable:
+			return AccessKey{}, fmt.Errorf("it has a session token on line %d, so the keys would expire", i+1)
+		case unclosed:
+			return AccessKey{}, fmt.Errorf("the value of %s on line %d lacks its closing quote", name, i+1)
+		case !plainValue.MatchString(value):
+			return AccessKey{}, fmt.Errorf("the value of %s on line %d begins like a comment, or contains a space", name, i+1)
+		}
+		values[name] = value
 	}
-	switch key := keyIn(values); {
-	case values[sessionVariable] != "":
-		return AccessKey{}, errors.New("it has a session token, so the keys would expire")
-	case !key.usable():
-		return AccessKey{}, fmt.Errorf("it must have the lines %s=ID and %s=SECRET", keyIDVariable, secretVariable)
-	default:
-		return key, nil
+	for _, name := range []string{keyIDVariable, secretVariable} {
+		if values[name] == "" {
+			return AccessKey{}, fmt.Errorf("it has no value for %s: it must have the lines %s=ID and %s=SECRET", name, keyIDVariable, secretVariable)
+		}
 	}
+	return keyIn(values), nil
 }
 
 func keyIn(env map[string]string) AccessKey {
