@@ -14,9 +14,11 @@ import (
 // deleteCluster removes what a control plane does, in the same order.
 func (s *source) deleteCluster(node *cluster.Node) {
 	node.Kill()
+	s.S3.Kill() // it may still be storing the node's last upload
 	must(s.t, os.RemoveAll(s.S3.ObjectPath(strings.TrimPrefix(s.StoreURL, s.S3.URL(""))+"/"+s.Name)))
 	_, err := s.Client.Delete(s.t.Context(), "/redoubt/"+s.Name+"/", clientv3.WithPrefix())
 	must(s.t, err)
+	s.S3.Restart()
 }
 
 func TestExportEndsWithItsCluster(t *testing.T) {
