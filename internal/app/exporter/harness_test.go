@@ -175,9 +175,14 @@ func (s *source) serve(flags ...string) {
 
 func (s *source) awaitLog(text string) {
 	s.t.Helper()
-	must(s.t, s.exporter.Ready(patience, func(context.Context) error {
-		if !strings.Contains(s.exporter.Log(), text) {
-			return fmt.Errorf("no %q in the exporter's log", text)
+	awaitOutput(s.t, s.exporter, text)
+}
+
+func awaitOutput(t *testing.T, p *testenv.Process, text string) {
+	t.Helper()
+	must(t, p.Ready(patience, func(context.Context) error {
+		if !strings.Contains(p.Log(), text) {
+			return fmt.Errorf("no %q in %s", text, p.LogPath())
 		}
 		return nil
 	}))

@@ -173,12 +173,12 @@ func TestSwitchThatStillWaitsIsInterruptedNotCanceled(t *testing.T) {
 	s.exporter.Stop()
 	s.primary().do("INCR n")
 	waiting := testenv.Start(t, s.Command("export", "--switch", "--to", server.addr))
-	server.await("PUBSUB CHANNELS", markChannel)
+	awaitOutput(t, waiting, "Interrupt this command")
 	s.says(1, "export --cancel", "nothing was canceled", "interrupt that command")
 	if waiting.Interrupt(patience) == 0 {
 		t.Error("the switch has exited with code 0")
 	}
-	contains(t, waiting.Log(), "Interrupt this command", "Nothing was changed")
+	contains(t, waiting.Log(), "Nothing was changed")
 	contains(t, server.do("ROLE"), "slave")
 	s.primary().do("INCR n")
 }
