@@ -45,7 +45,7 @@ func (a *application) withShards(m *machine, what string, use func(context.Conte
 func TestDeletionIsUndone(t *testing.T) {
 	step := steps(t)
 	s3, m := stores.StartVersityGW(t), newMachine(t, "a", testenv.Redoubt(t))
-	m.Start(m.InitArgs(s3)...).AwaitReady()
+	m.Start(m.InitArgs(s3, longLease(t)...)...).AwaitReady()
 	app := m.createShop(strings.Fields("--deletion-protection --num-shards 2" + smallCluster)...)
 	keys := []string{"a", "b"} // one in each shard
 	for _, key := range keys {

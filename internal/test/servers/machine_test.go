@@ -49,6 +49,11 @@ func newMachine(t *testing.T, name, program string) *machine {
 	return &machine{cluster.NewMachine(t, name, program), t}
 }
 
+// longLease returns a server's flags for a test in which a stall must not end a primary's term.
+func longLease(t *testing.T) []string {
+	return []string{"--agent-config", tempFile(t, "node-config: "+tempFile(t, "lease-ttl: "+cluster.LongLease.String()))}
+}
+
 // refuses checks that the server does not start.
 func (m *machine) refuses(why string, args ...string) {
 	m.t.Helper()

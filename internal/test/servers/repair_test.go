@@ -21,10 +21,10 @@ func TestRepairOnAServer(t *testing.T) {
 	step := steps(t)
 	s3, program := stores.StartVersityGW(t), testenv.Redoubt(t)
 	a, b := newMachine(t, "a", program), newMachine(t, "b", program)
-	a.Start(a.InitArgs(s3)...).AwaitReady()
+	a.Start(a.InitArgs(s3, longLease(t)...)...).AwaitReady()
 	app := a.createShop("--num-replicas-per-shard", "0")
 	app.write(a)
-	b.Start(a.JoinArgs()...).AwaitReady()
+	b.Start(append(a.JoinArgs(), longLease(t)...)...).AwaitReady()
 	contains(t, a.Run(2, "repair", "--cluster", "shop"), "--keep primary or --keep log")
 
 	step("a new replica cannot apply the log")
