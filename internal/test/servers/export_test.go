@@ -30,7 +30,7 @@ func TestExportFromAServer(t *testing.T) {
 	server := testenv.StartRedis(t, "--replicaof", host, port, "--masteruser", "export", "--masterauth", password,
 		"--tls-replication", "yes", "--tls-ca-cert-file", ca.CAFile, "--tls-cert-file", ca.CertFile, "--tls-key-file", ca.KeyFile)
 	addr := server.Addr
-	target := redis.NewClient(&redis.Options{Addr: addr})
+	target := redis.NewClient(&redis.Options{Addr: addr, ReadTimeout: patience})
 	defer target.Close()
 	export := "export --cluster shop --to redis://" + addr
 	testenv.Start(t, m.Command(append(strings.Fields(export), "--nice", "0", "--listen", listen, "--listen-cert", ca.CertFile, "--listen-key", ca.KeyFile, "--listen-client-ca", ca.CAFile)...))
