@@ -15,9 +15,8 @@ import (
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 )
 
-// TestEtcd: one etcd for what follows.
+// TestEtcd: one etcd for what follows. It is not parallel, because the tests in virtual time are; see bubble.Parallel.
 func TestEtcd(t *testing.T) {
-	t.Parallel()
 	cli := stores.StartEtcd(t, 1, stores.EtcdOptions{}).Client(t)
 	t.Run("OneLeads", func(t *testing.T) { oneLeads(t, cli) })
 	t.Run("UnfitLeaderResigns", func(t *testing.T) { unfitLeaderResigns(t, cli) })
