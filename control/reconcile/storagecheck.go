@@ -29,7 +29,7 @@ func (d *decider) storageHasTheData() bool {
 	}
 	all := true
 	for _, i := range d.shards {
-		if !slices.ContainsFunc(d.members(i), func(m *member) bool { return m.Goal == fleet.Run && m.serving() }) {
+		if !slices.ContainsFunc(d.members(i), d.mayHoldData) {
 			continue // no memory is at stake
 		}
 		if !d.job(StartJob{Key: fmt.Sprint(checkStorage, "/", i), Kind: checkStorage, Shard: i}).Done {
@@ -43,4 +43,11 @@ func (d *decider) storageHasTheData() bool {
 		d.pend("preparing final snapshot %s (--skip-final-snapshot cancels it)", name)
 	}
 	return all
+}
+
+// mayHoldData reports whether a node that is to run may have its shard in memory. A stall of a few seconds ends its
+// registration and fails its agent's checks, so an unregistered process counts until its host is given up.
+func (d *decider) mayHoldData(m *member) bool {
+	unregistered := m.node == nil && m.Status != nil && (m.Status.State == fleet.Running || m.Status.State == fleet.Starting)
+	return m.Goal == fleet.Run && (m.serving() || unregistered && (&shardDecider{decider: d}).gone(m) == "")
 }
