@@ -98,5 +98,10 @@ func (r *Relay) Healthy() error {
 	return nil
 }
 
+// Withdraw is endpoint.Holder.Withdraw.
+func (r *Relay) Withdraw(clusters []string, period time.Duration) map[string]string {
+	return r.holder.Withdraw(clusters, period)
+}
+
 // Close ends all conversations. It is idempotent.
 func (r *Relay) Close() error { return r.holder.Close() }

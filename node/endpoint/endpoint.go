@@ -10,6 +10,7 @@
 package endpoint
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -186,6 +187,7 @@ type held struct {
 	turn    atomic.Uint32                        // of members
 	relays  atomic.Pointer[[]etcdfence.NodeInfo] // this one among them
 	tells   atomic.Pointer[sentinel.Server]      // nil: none
+	main    atomic.Pointer[relay.Relay]          // of the port that clients are told, which Withdraw closes
 	reaches chan struct{}                        // closed when all nodes have been reached once
 	serves  atomic.Bool
 	cancel  context.CancelFunc
@@ -378,7 +380,13 @@ func (c *held) serve(ctx context.Context) (err error) {
 			cfg.FindToResume, cfg.Resumptions = p.find, c.h.resumptions
 		}
 		cfg.Handshake = func(nc net.Conn) (net.Conn, error) { return c.handshake(ctx, nc, p.cluster) }
-		relays = append(relays, relay.Start(cfg))
+		if p.port == cmp.Or(c.cluster.ClusterPort, c.cluster.PrimaryPort) {
+			cfg.Reopen = func() (net.Listener, error) { return c.listen(p.port) }
+		}
+		r := relay.Start(cfg)
+		if relays = append(relays, r); cfg.Reopen != nil {
+			c.main.Store(r)
+		}
 	}
 	if err := c.tell(); err != nil {
 		return err

@@ -20,9 +20,11 @@ func (s *supervisor) monitor(ctx context.Context) {
 	serving := func() bool { return s.status.Load().Serving != 0 }
 	var meters sync.WaitGroup
 	defer meters.Wait()
+	guard := s.relayGuard()
+	meters.Go(func() { guard.Run(ctx) })
 	meters.Go(func() {
 		recovering := func() bool { return s.state().View.Recovering }
-		s.meter.prober.Run(ctx, probe.Config{Etcd: s.etcd, Address: s.self.Address, Paused: recovering, Metrics: s.cfg.ProbeMetrics})
+		s.meter.prober.Run(ctx, probe.Config{Etcd: s.etcd, Address: s.self.Address, Paused: recovering, Metrics: s.cfg.ProbeMetrics, ClosedPort: guard.ProbeAddr})
 	})
 	meters.Go(func() { s.meter.watchMachine(ctx, s.dir, s.local, serving) })
 	meters.Go(func() { s.meter.watchChildren(ctx, s.dir) })

@@ -63,8 +63,8 @@ var pathRows = []Row{
 		Steps: []string{
 			"Run `redoubt cluster show {cluster}` for the ports of the endpoint, the readers and the sentinels. Until the repair, point clients at another machine.",
 			"On {machine}, run `ss -ltnp`. If another program has one of those ports, stop it or move it. The relay takes the port within seconds.",
-			"If the port belongs to Redoubt's relay and does not answer, end that process with `kill -9`. The agent starts a new one.",
-			"If the relay cannot reach a node, repair the network or the firewall between {machine} and the nodes' ports.",
+			"If the port belongs to Redoubt's relay and does not answer, and the server has not [restarted it](availability.md#a-frozen-relay), check the machine's load. If that is normal, end the process with `kill -9`. The agent starts a new one.",
+			"If the relay cannot reach a node, repair the network or the firewall between {machine} and the nodes' ports. A relay that has [closed its port](availability.md#a-relay-that-cannot-reach-the-primary) then opens it again.",
 			"If the relay has reached its limit of clients, spread the clients over all machines.",
 		},
 		Done: "`redoubt status` no longer shows `EndpointDown`, and a client can connect through {machine}.",

@@ -6,6 +6,7 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
+	"net"
 	"net/http"
 	"os"
 	"slices"
@@ -92,13 +93,24 @@ func filterOneRelay(w *world) {
 	w.await(healthCheck, "shop's nodes stay where they are", w.east.settled)
 	hosts := w.shopHosts()
 	m := pick(w.rand, slices.DeleteFunc(slices.Clone(w.east.machines), func(m *machine) bool { return slices.Contains(hosts, m) }))
-	remove := w.filterNodes(m.Host.Address)
+	remove, began := w.filterNodes(m.Host.Address), time.Now()
+	w.await(applicationCheck, "the relay closes its port", func(ctx context.Context) error {
+		nc, err := new(net.Dialer).DialContext(ctx, "tcp", net.JoinHostPort(m.Host.Address, w.east.app.port()))
+		if errors.Is(err, syscall.ECONNREFUSED) {
+			return nil
+		} else if err == nil {
+			err = errors.Join(errors.New("it is open"), nc.Close())
+		}
+		return err
+	})
+	w.t.Logf("  the port closes after %.0f s", time.Since(began).Seconds())
 	w.awaitOutage(outage{code: condition.EndpointDown, only: m})
 
 	d := runbooks.Follow(w, m.Command, condition.EndpointDown, "shop", m.Name)
 	d.Run("redoubt cluster show")
 	d.Do("firewall", remove)
 	w.finish(d)
+	m.AwaitOutput("event ls --resource hosts/"+m.Name, "EndpointClosed the relay on \\S+ closed the endpoint of shop", "reopened the endpoint of shop, because it reaches")
 }
 
 // filterEverybody keeps all machines from the ports of shop's nodes, even their own.

@@ -2,7 +2,6 @@ package servers
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -70,13 +69,8 @@ func TestFrozenRelayFailsACreation(t *testing.T) {
 	testenv.Exhaustive(t)
 	m := newMachine(t, "a", testenv.Redoubt(t))
 	m.Start(m.InitArgs(stores.StartVersityGW(t))...).AwaitReady()
-	var relay struct{ PID int }
-	must(t, json.Unmarshal([]byte(m.read(home.Agent+"/nodes/relay/pid")), &relay))
-	if relay.PID <= 0 {
-		t.Fatal("the relay has no process")
-	}
-	must(t, syscall.Kill(relay.PID, syscall.SIGSTOP))
-	defer syscall.Kill(relay.PID, syscall.SIGCONT)
+	m.says(0, "server set --automatic-moves off") // or the relay would be restarted
+	relay := m.freezeRelay()
 	awaitWithout := func(text string, command ...string) {
 		testenv.Eventually(t, patience, text+" to disappear", func(context.Context) error {
 			if out, _ := cluster.Run(t, m.Command(command...)); strings.Contains(out, text) {
@@ -88,7 +82,7 @@ func TestFrozenRelayFailsACreation(t *testing.T) {
 	awaitWithout("first_endpoint_port", "host", "ls", "--json")
 	contains(t, m.Run(1, "cluster", "create", "shop", "--num-replicas-per-shard", "0", "--wait"), "fails on machine a", "no endpoint yet")
 	m.AwaitOutput("status", "EndpointDown")
-	must(t, syscall.Kill(relay.PID, syscall.SIGCONT))
+	must(t, relay.Signal(syscall.SIGCONT))
 	awaitWithout("EndpointDown", "status")
 }
 

@@ -16,6 +16,7 @@ import (
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/usage"
 	"github.com/redoubtdb/redoubt/control/relay"
 	"github.com/redoubtdb/redoubt/etcdfence"
+	"github.com/redoubtdb/redoubt/internal/app/machine/relayguard"
 	"github.com/redoubtdb/redoubt/internal/telemetry/certexpiry"
 	"github.com/redoubtdb/redoubt/internal/telemetry/metricsserver"
 	"github.com/redoubtdb/redoubt/node"
@@ -140,13 +141,13 @@ func runRelay(cmd *cobra.Command, o *relayOptions) (err error) {
 		return err
 	}
 	r.Keys = o.wrap.keys
-	return errors.Join(o.serve(ctx, registry, r.Healthy, func() { r.Run(ctx) }), r.Close())
+	return errors.Join(o.serve(ctx, registry, r.Healthy, func() { r.Run(ctx) }, relayguard.Route(r.Withdraw)), r.Close())
 }
 
 // serve offers metrics and the health check while run runs.
-func (o *relayOptions) serve(ctx context.Context, registry *prometheus.Registry, healthy func() error, run func()) error {
+func (o *relayOptions) serve(ctx context.Context, registry *prometheus.Registry, healthy func() error, run func(), routes ...metricsserver.Route) error {
 	registry.MustRegister(o.conn.CertificateMetrics(certexpiry.File("cluster-endpoint-cert", o.only.certFile)))
-	m, err := o.metrics.start(ctx, registry, healthy)
+	m, err := o.metrics.start(ctx, registry, healthy, routes...)
 	if err != nil {
 		return err
 	}

@@ -28,6 +28,8 @@ type Config struct {
 	Address string      // of this machine
 	Paused  func() bool // true during a recovery, when no cluster is meant to serve
 	Metrics *Metrics
+	// ClosedPort returns where the relay answers probes while it keeps a cluster's port closed, and otherwise "".
+	ClosedPort func(cluster string) string
 }
 
 // Prober probes all clusters from one machine. The zero value is ready, and is safe for concurrent use.
@@ -67,7 +69,7 @@ func (p *Prober) follow(ctx context.Context, cfg Config, all []fleet.Endpoint, r
 		}
 		o := observer.New(etcdfence.Open(cfg.Etcd, e.Cluster, 0, etcdfence.Options{NodeTTL: registrationTTL}))
 		ctx, stop := context.WithCancel(ctx)
-		w := &watched{address: cfg.Address, metrics: cfg.Metrics, probe: o.Probe, stop: stop, read: func(ctx context.Context) (targets, error) {
+		w := &watched{address: cfg.Address, closed: cfg.ClosedPort, metrics: cfg.Metrics, probe: o.Probe, stop: stop, read: func(ctx context.Context) (targets, error) {
 			if cfg.Paused() {
 				return targets{}, nil
 			}

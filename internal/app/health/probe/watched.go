@@ -1,6 +1,7 @@
 package probe
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"math/rand/v2"
@@ -30,6 +31,7 @@ const (
 // watched is one cluster, and the state of the goroutine that probes it.
 type watched struct {
 	address string
+	closed  func(cluster string) string // see Config.ClosedPort
 	metrics *Metrics
 	read    func(context.Context) (targets, error)
 	probe   func(context.Context, observer.ProbeTarget) (insight.ProbeAnswer, time.Duration)
@@ -140,7 +142,12 @@ func (w *watched) probeEndpoint(ctx context.Context, last Result) (_ Result, fai
 	if e.ClusterPort == 0 {
 		node = w.targets.primaries[0].ID
 	}
-	a, took := w.probe(ctx, w.targets.endpoint(e, w.address))
+	to, private := w.targets.endpoint(e, w.address), w.closed(e.Cluster)
+	to.Addr = cmp.Or(private, to.Addr)
+	a, took := w.probe(ctx, to)
+	if private != "" && a.Outcome.Fails() {
+		a.Detail += "; it has closed its port, so that clients try another machine"
+	}
 	r := last.followedBy(a.Verdict, node, took, time.Now())
 	switch {
 	case !r.Outcome.Fails():

@@ -30,7 +30,7 @@ type scene struct {
 
 func inScene(t *testing.T, test func(*testing.T, *scene)) {
 	bubble.Test(t, func(t *testing.T) {
-		s := &scene{watched: &watched{metrics: NewMetrics()}, primary: "n1", relay: insight.Accepted}
+		s := &scene{watched: &watched{metrics: NewMetrics(), closed: func(string) string { return "" }}, primary: "n1", relay: insight.Accepted}
 		s.read = func(context.Context) (targets, error) {
 			s.mu.Lock()
 			defer s.mu.Unlock()

@@ -84,6 +84,8 @@ type Config struct {
 	Reader   bool         // it reaches replicas
 	Cluster  bool         // it reaches any node, in the cluster protocol
 	Identity Dialer
+	// Reopen returns a new Listener after Withdraw. Both must come from Listen. nil: the port is never withdrawn.
+	Reopen func() (net.Listener, error)
 	// Find returns the node to reach. It waits for one until ctx ends.
 	Find func(ctx context.Context) (Target, error)
 	// FindToResume is Find for a connection whose link to the primary has broken. It returns this node like any other,
@@ -117,6 +119,9 @@ type Relay struct {
 	wg     sync.WaitGroup
 	loops  loops
 
+	gate      *gate // cfg.Listener, if the port can be withdrawn
+	forwarded progress
+
 	turns    chan struct{} // see reachInTurn
 	advanced progress      // of those turns
 	refusal  lastRefusal
@@ -135,6 +140,10 @@ func Start(cfg Config) *Relay {
 	r.turns = make(chan struct{}, maxReaching)
 	r.loops.lanes = max(1, runtime.GOMAXPROCS(0)/processorsPerLoop)
 	r.ctx, r.cancel = context.WithCancel(context.Background())
+	if cfg.Reopen != nil {
+		r.gate = newGate(cfg)
+		r.cfg.Listener = r.gate
+	}
 	if cfg.Listener != nil {
 		r.wg.Go(r.accept)
 	}
@@ -352,6 +361,7 @@ func (r *Relay) dialUntilTaken(ctx context.Context, find func(context.Context) (
 		}
 		link, err := r.dial(ctx, to, c.lane, p)
 		if err == nil {
+			r.forwarded.note()
 			return link, nil
 		}
 		r.leave(to)

@@ -54,7 +54,7 @@ func (r *Relay) reachInTurn(ctx context.Context, since time.Time, find func(cont
 // reachNext is reach for a client that is new or has moved. A new one, which a node may refuse for good, takes no turn.
 func (r *Relay) reachNext(ctx context.Context, c *Client) (dialed, error) {
 	if c.State == nil {
-		return r.reach(ctx, r.cfg.Find, c, nil)
+		return r.reachUnlessWithdrawn(ctx, c)
 	}
 	return r.reachInTurn(ctx, time.Now(), r.cfg.Find, c, nil)
 }
