@@ -35,9 +35,6 @@ import (
 	"github.com/redoubtdb/redoubt/node/internal/server/sentinel"
 )
 
-// DefaultMaxClients is Config.MaxClients.
-const DefaultMaxClients = 10000
-
 // handshakeFor is how long a client may take to agree on TLS.
 const handshakeFor = 10 * time.Second
 
@@ -48,7 +45,7 @@ type Config struct {
 	Address    string // that clients reach the host at, without a port; default Bind
 	Shared     string // a floating IP address, or its name, to listen on as well; optional
 	Version    string // of the program
-	MaxClients int    // of each port; default DefaultMaxClients
+	MaxClients int    // of each port; default: as many as the nodes admit
 	Etcd       *clientv3.Client
 	Logger     *slog.Logger          // default: nothing is logged
 	Metrics    prometheus.Registerer // default: there are none
@@ -98,9 +95,6 @@ func Open(cfg Config) (*Holder, error) {
 	}
 	if cfg.Address == "" {
 		cfg.Address = cfg.Bind
-	}
-	if cfg.MaxClients <= 0 {
-		cfg.MaxClients = DefaultMaxClients
 	}
 	if err := etcdfence.CheckName(cfg.ID); err != nil {
 		return nil, fmt.Errorf("endpoint: %w", err)
@@ -374,7 +368,7 @@ func (c *held) serve(ctx context.Context) (err error) {
 		}
 		cfg := relay.Config{
 			Listener: ln, Reader: p.reader, Cluster: p.cluster, Identity: c.h.identity, Find: p.find, Plain: c.tls.Load() == nil, Logger: c.log,
-			Most: func() int { return c.h.cfg.MaxClients }, Probe: c.h.identity.Probe,
+			Probe: c.h.identity.Probe,
 		}
 		if !p.reader && !p.cluster {
 			cfg.FindToResume, cfg.Resumptions = p.find, c.h.resumptions
@@ -383,7 +377,7 @@ func (c *held) serve(ctx context.Context) (err error) {
 		if p.port == cmp.Or(c.cluster.ClusterPort, c.cluster.PrimaryPort) {
 			cfg.Reopen = func() (net.Listener, error) { return c.listen(p.port) }
 		}
-		r := relay.Start(cfg)
+		r := relay.Start(limited(cfg, c.h.cfg.MaxClients))
 		if relays = append(relays, r); cfg.Reopen != nil {
 			c.main.Store(r)
 		}

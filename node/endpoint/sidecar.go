@@ -28,7 +28,7 @@ type SidecarConfig struct {
 
 	Listen     string           // default DefaultSidecarListen
 	TLS        *tlsfiles.Server // nil: clients connect without TLS
-	MaxClients int              // default DefaultMaxClients
+	MaxClients int              // default: as many as the primary admits
 
 	Logger  *slog.Logger          // default: nothing is logged
 	Metrics prometheus.Registerer // default: there are none
@@ -69,9 +69,6 @@ func OpenSidecar(cfg SidecarConfig) (*Sidecar, error) {
 			return nil, err
 		}
 	}
-	if cfg.MaxClients <= 0 {
-		cfg.MaxClients = DefaultMaxClients
-	}
 	// Not relay.Listen: a process that shares the port may serve another cluster.
 	ln, err := net.Listen("tcp", cmp.Or(cfg.Listen, DefaultSidecarListen))
 	if err != nil {
@@ -89,10 +86,10 @@ func OpenSidecar(cfg SidecarConfig) (*Sidecar, error) {
 	}
 	dialer := discovery.Dialer{TLS: cfg.NodeTLS, ServerName: cfg.NodeServerName}
 	s.finder = discovery.Start(discovery.Config{Seeds: cfg.Nodes, Dialer: dialer, Lookup: net.DefaultResolver.LookupHost, Logger: s.log})
-	s.relay = relay.Start(relay.Config{
+	s.relay = relay.Start(limited(relay.Config{
 		Listener: ln, Identity: dialer, Find: s.finder.Primary, FindToResume: s.finder.Primary, Resumptions: relay.NewResumptions(cfg.Metrics),
-		Plain: s.files == nil, Handshake: s.handshake(), Most: func() int { return cfg.MaxClients }, Logger: s.log,
-	})
+		Plain: s.files == nil, Handshake: s.handshake(), Logger: s.log,
+	}, cfg.MaxClients))
 	if cfg.Metrics != nil {
 		s.register(cfg.Metrics)
 	}

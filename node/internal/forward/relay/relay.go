@@ -103,6 +103,8 @@ type Config struct {
 	Plain bool
 	// Most is how many clients may be passed on at the same time.
 	Most func() int
+	// MostPending is how many of those may be new, so that they count toward no node's maxclients yet; 0: all.
+	MostPending int
 	// NoLoops leaves all copying to the two goroutines of each client.
 	NoLoops bool
 	Logger  *slog.Logger
@@ -126,6 +128,7 @@ type Relay struct {
 	advanced progress      // of those turns
 	refusal  lastRefusal
 	probes   atomic.Int32 // how many of conns are probes
+	admitted atomic.Int32 // how many of conns a node has taken
 	failures failures
 
 	mu        sync.Mutex
@@ -176,9 +179,10 @@ func (r *Relay) accept() {
 func (r *Relay) run(nc net.Conn, moved bool, arrive func() (*Client, error)) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	full := len(r.conns)-min(int(r.probes.Load()), maxProbes) >= r.cfg.Most()
+	limit := r.limitReached()
+	full := limit != ""
 	if full {
-		r.failures.add(r.cfg.Logger, "addr", nc.RemoteAddr(), "err", channel.ErrFull)
+		r.failures.add(r.cfg.Logger, "addr", nc.RemoteAddr(), "err", channel.ErrFull, "limit", limit)
 	}
 	if r.conns == nil || full && moved {
 		nc.Close()
@@ -274,7 +278,11 @@ func (r *Relay) converse(c *Client) (err error) {
 	c.lane = r.loops.nextLane()
 	v := r.begin()
 	defer r.end(v)
+	admitted := false
 	defer func() {
+		if admitted {
+			r.admitted.Add(-1)
+		}
 		if err != nil {
 			c.Conn.Close() // pass may have replaced the one that run knows
 		}
@@ -299,6 +307,10 @@ func (r *Relay) converse(c *Client) (err error) {
 		}
 		if link.up == nil {
 			return nil
+		}
+		if !admitted {
+			admitted = true
+			r.admitted.Add(1)
 		}
 		if link.resumable {
 			if err := r.carry(c, v, link); err != nil {
