@@ -28,9 +28,11 @@ type scene struct {
 	probes, reads int
 }
 
+func neverClosed(string) string { return "" }
+
 func inScene(t *testing.T, test func(*testing.T, *scene)) {
 	bubble.Test(t, func(t *testing.T) {
-		s := &scene{watched: &watched{metrics: NewMetrics(), closed: func(string) string { return "" }}, primary: "n1", relay: insight.Accepted}
+		s := &scene{watched: &watched{metrics: NewMetrics(), closed: neverClosed}, primary: "n1", relay: insight.Accepted}
 		s.read = func(context.Context) (targets, error) {
 			s.mu.Lock()
 			defer s.mu.Unlock()
@@ -138,7 +140,7 @@ func TestOwnStallOrStopIsNoOutage(t *testing.T) {
 	}
 	ctx, stop := context.WithCancel(t.Context())
 	defer stop()
-	w := &watched{metrics: NewMetrics(), read: func(context.Context) (targets, error) { return targets{serves: true}, nil }}
+	w := &watched{metrics: NewMetrics(), closed: neverClosed, read: func(context.Context) (targets, error) { return targets{serves: true}, nil }}
 	w.probe = func(context.Context, observer.ProbeTarget) (insight.ProbeAnswer, time.Duration) {
 		stop()
 		return insight.ProbeAnswer{Verdict: down}, 0
