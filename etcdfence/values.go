@@ -218,6 +218,9 @@ type Handover struct {
 	Epoch int64     `json:"epoch"` // the term that is asked to end; see RequestHandover
 	Time  time.Time `json:"time"`  // when it was asked; set by RequestHandover
 	Cause Cause     `json:"cause,omitempty"`
+	// Unfit is the primary's ID in an automatic request, made because it cannot serve. It may refuse that, and is the
+	// last choice for a while. Older versions ignore the field.
+	Unfit string `json:"unfit,omitempty"`
 }
 
 func parseSealed(kv *mvccpb.KeyValue) (Sealed, error) {

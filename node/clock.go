@@ -18,13 +18,11 @@ func newTimekeeper(n *Node) *timekeeper.Keeper {
 // handOverForClock implements timekeeper.Env.HandOver. The node compensates for its clock, so it takes no risk to leave.
 func handOverForClock(ctx context.Context, n *Node, to string) bool {
 	p := n.leading.Load()
-	if p == nil || p.standby {
+	if p == nil {
 		return false
 	}
 	n.awaitRunningScript()
-	// Writes that wait for object storage could not be committed, and the node would have to reload without it.
-	stuck := p.progress.QueuedBytes() > 0 && p.queueStuck()
-	if stuck || n.repair.Irreplaceable() || n.region.Mode().Phase != etcdfence.Writing {
+	if mustStay(n, p) {
 		return false
 	}
 	n.log.Warn("failing over, because this machine's clock is ahead", "to", to)

@@ -331,6 +331,9 @@ func (n *Node) considerHandover() {
 	case p == nil || r.Epoch != p.term.Epoch():
 	case time.Now().After(r.until):
 		n.request.CompareAndSwap(r, nil)
+	case r.Unfit != "" && mustStay(n, p):
+		n.request.CompareAndSwap(r, nil)
+		n.log.Warn("refusing an automatic failover during a repair or a switchover, or while writes wait for object storage", "to", r.To)
 	case !canTakeOver(n.replicas(), r.To):
 		n.log.Warn("failover requested, but the target replica is not ready yet", "to", r.To)
 	default:

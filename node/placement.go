@@ -24,6 +24,7 @@ const (
 // The zero value is ready.
 type placement struct {
 	sharded atomic.Bool // nodes of other shards are registered
+	unfit   unfitNodes
 
 	mu           sync.Mutex
 	etcd         etcdfence.Members // as last probed
@@ -39,6 +40,9 @@ type placement struct {
 
 // heard records a request for a planned failover. Two watches deliver them, so they may repeat.
 func (p *placement) heard(h etcdfence.Handover) {
+	if h.Unfit != "" {
+		p.unfit.add(h.Unfit)
+	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	switch last := p.requests[0]; {
@@ -128,7 +132,9 @@ func localityOf(i etcdfence.NodeInfo) locality.Node {
 // localityOfPeers translates the registrations of the shard's other nodes.
 func (n *Node) localityOfPeers() (peers []locality.Node) {
 	for _, i := range n.replicas() {
-		peers = append(peers, localityOf(i))
+		peer := localityOf(i)
+		peer.Unfit = n.placement.unfit.has(i.ID) || i.ObjectStorage == objectStorageAway
+		peers = append(peers, peer)
 	}
 	return peers
 }
@@ -158,7 +164,7 @@ func (n *Node) headStartLeft(lastEpoch int64) time.Duration {
 		return lastChoice
 	}
 	if !locality.Yields(locality.Election{
-		Self: locality.Node{AZ: n.cfg.AZ, Distance: p.distance}, Peers: n.localityOfPeers(), Predecessor: p.lastPrimary,
+		Self: locality.Node{AZ: n.cfg.AZ, Distance: p.distance, Unfit: p.unfit.has(n.cfg.NodeID)}, Peers: n.localityOfPeers(), Predecessor: p.lastPrimary,
 		Named: named, Sharded: p.sharded.Load(),
 	}) {
 		return 0

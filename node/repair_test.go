@@ -192,6 +192,7 @@ func TestRepairOfAPrimary(t *testing.T) {
 		if primary.Role() != RolePrimary || primary.engine.DataID.Load() != data || !primary.registration().Repair.Disputed {
 			t.Fatalf("without a request, the primary is %+v", primary.registration())
 		}
+		expectToStay(t, primary)
 		if primary.settings.followEtcdLeader.Store(true); primary.placementFacts(0, 0).Enabled {
 			t.Error("the primary would follow etcd's leader")
 		}

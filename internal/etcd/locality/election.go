@@ -1,6 +1,12 @@
 package locality
 
-import "time"
+import (
+	"slices"
+	"time"
+)
+
+// UnfitFor is how long a node stays the last choice after an automatic failover away from it.
+const UnfitFor = time.Hour
 
 // Node is what a node of the shard has published.
 type Node struct {
@@ -8,6 +14,7 @@ type Node struct {
 	Version  string
 	Started  time.Time // of its process
 	Replica  bool      // it follows the log, and is neither loading nor the primary
+	Unfit    bool      // it lacks object storage, or was unable to serve as the primary within UnfitFor
 	Applied  uint64
 	Distance Distance
 }
@@ -39,6 +46,10 @@ type Election struct {
 
 // Yields reports whether the replica should give another one a HeadStart.
 func Yields(e Election) bool {
-	_, found := nearest(e.Self, e.Peers, func(p Node) bool { return p.Replica && p.ID != e.Predecessor })
+	eligible := func(p Node) bool { return p.Replica && !p.Unfit && p.ID != e.Predecessor }
+	if e.Self.Unfit {
+		return !e.Named && slices.ContainsFunc(e.Peers, eligible)
+	}
+	_, found := nearest(e.Self, e.Peers, eligible)
 	return found && !e.Named && !e.Sharded
 }

@@ -75,6 +75,9 @@ func TestYields(t *testing.T) {
 		"the nearer one was primary": {func(e *Election) { e.Predecessor = "near" }, false},
 		"the nearer one is loading":  {func(e *Election) { e.Peers[0].Replica = false }, false},
 		"same zone":                  {func(e *Election) { e.Peers[0].AZ = e.Self.AZ }, false},
+		"the nearer one is unfit":    {func(e *Election) { e.Peers[0].Unfit = true }, false},
+		"unfit itself":               {func(e *Election) { e.Self.Unfit, e.Peers = true, e.Peers[1:] }, true},
+		"all are unfit":              {func(e *Election) { e.Self.Unfit, e.Peers[0].Unfit, e.Peers[1].Unfit = true, true, true }, false},
 		"an older version":           {func(e *Election) { e.Peers[0].Distance = Distance{} }, false},
 		"own distance unknown":       {func(e *Election) { e.Self.Distance = Distance{} }, false},
 	} {
@@ -104,6 +107,7 @@ func TestReview(t *testing.T) {
 		"named":                   {func(_ int, f *Facts) { f.Origin = Named }, never, Decision{Pinned, "near"}},
 		"several shards":          {func(_ int, f *Facts) { f.Sharded = true }, never, Decision{Sharded, "near"}},
 		"drained":                 {func(_ int, f *Facts) { vacate(f) }, never, Decision{Vacated, "near"}},
+		"unfit":                   {func(_ int, f *Facts) { f.Peers[0].Unfit = true }, never, Decision{Unfit, "near"}},
 		"upgrade":                 {func(_ int, f *Facts) { f.Peers[1].Version = "2" }, never, Decision{Upgrading, "near"}},
 		"a node loads":            {func(_ int, f *Facts) { f.Peers[1].Replica = false }, never, Decision{Loading, "near"}},
 		"etcd is unhealthy":       {func(_ int, f *Facts) { f.EtcdHealthy = false }, never, Decision{EtcdUnhealthy, "near"}},

@@ -21,6 +21,7 @@ const (
 	Loading        Reason = "loading"
 	EtcdUnhealthy  Reason = "etcd-unhealthy"
 	StoreUnhealthy Reason = "store-unhealthy"
+	Unfit          Reason = "unfit"
 	Lagging        Reason = "lagging"
 	CoolingDown    Reason = "cooldown"
 	Settling       Reason = "settling"
@@ -36,6 +37,7 @@ var explanations = map[Reason]string{
 	Loading:        "but a node is still loading",
 	EtcdUnhealthy:  "but an etcd member is unreachable or reports an error",
 	StoreUnhealthy: "but object storage is unavailable",
+	Unfit:          "but it cannot access object storage, or was unable to serve within the last hour",
 	Lagging:        "but it lags behind the log",
 	CoolingDown:    "but the primary has moved recently",
 	Settling:       "and takes over if nothing changes for " + Settle.String(),

@@ -93,9 +93,9 @@ func (t *Term) decide(now time.Time, f Facts) Decision {
 	vacated := func(p Node) bool {
 		return f.Origin == Requested && p.ID == f.Predecessor.ID && p.Started.Equal(f.Predecessor.Started)
 	}
-	to, found := nearest(f.Self, f.Peers, func(p Node) bool { return !vacated(p) })
+	to, found := nearest(f.Self, f.Peers, func(p Node) bool { return !vacated(p) && !p.Unfit })
 	if !found {
-		if to, found = nearest(f.Self, f.Peers, vacated); !found {
+		if to, found = nearest(f.Self, f.Peers, func(Node) bool { return true }); !found {
 			return Decision{Reason: Nearest}
 		}
 	}
@@ -111,7 +111,7 @@ func (t *Term) decide(now time.Time, f Facts) Decision {
 		d.Reason = Sharded
 	case !f.Enabled:
 		d.Reason = Disabled
-	case vacated(to):
+	case vacated(to) && !to.Unfit:
 		d.Reason = Vacated
 	case slices.ContainsFunc(f.Peers, func(p Node) bool { return p.Version != f.Self.Version }):
 		d.Reason = Upgrading
@@ -121,6 +121,8 @@ func (t *Term) decide(now time.Time, f Facts) Decision {
 		d.Reason = EtcdUnhealthy
 	case !f.StoreHealthy:
 		d.Reason = StoreUnhealthy
+	case to.Unfit:
+		d.Reason = Unfit
 	case to.Applied < t.committed[0]: // a node reports its position once a second
 		d.Reason = Lagging
 	case f.Origin == Moved && now.Sub(t.began) < cooldown:

@@ -139,6 +139,20 @@ func TestPrimaryReturnsToDrainedNodeAfterRestart(t *testing.T) {
 	})
 }
 
+func TestPrimaryDoesNotReturnToAnUnfitNode(t *testing.T) {
+	inZones(t, func(z *zones) {
+		z.follow()
+		z.expect(moved, z.near, locality.Nearest)
+		z.ok(z.Fence.RequestHandover(z.t.Context(), etcdfence.Handover{To: z.far.ID, Cause: etcdfence.CauseMaintenance, Unfit: z.near.ID}))
+		z.expect(moved, z.far, locality.Unfit)
+		z.failover("")
+		z.expect(moved, z.first, locality.Unfit)
+		z.near.Stop()
+		z.near.Start()
+		z.expect(2*moved, z.first, locality.Unfit)
+	})
+}
+
 func TestPrimaryWaitsForOtherNodes(t *testing.T) {
 	inZones(t, func(z *zones) {
 		nodes, err := z.Fence.Nodes(z.t.Context())
