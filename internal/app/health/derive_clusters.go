@@ -94,6 +94,9 @@ func (s subject) checkShard(c Cluster, shard admin.ShardStatus) {
 	if c.leavesOut(shard.Shard) {
 		return
 	}
+	if primary != nil {
+		s.checkPrimaryClock(*primary)
+	}
 	if primary != nil && primary.Answer.Vitals != nil {
 		s.checkPrimary(primary.Answer.Report, shard)
 	}

@@ -135,6 +135,14 @@ func (s subject) checkCauses(m Machine, c causes) {
 	}
 }
 
+// checkPrimaryClock reports a primary whose clock is behind, because it does not hand over by itself.
+func (s subject) checkPrimaryClock(n Node) {
+	if n.Clock.Skew < 0 && !s.reports(critical, condition.ClockSkew) {
+		s.advise(condition.ClockSkew, critical, fmt.Sprintf("%s, and it is the primary of %s, so a failover may expire keys early", n.ClockProblem(), s.part),
+			"Run `timedatectl set-ntp true` on the machine of "+n.ID+", and check that it reaches its time server. Avoid failovers until then.")
+	}
+}
+
 // checkJobs covers a machine's background work. It all needs the bucket, whose outage has its own condition.
 func (s subject) checkJobs(v Vitals, quorum bool) {
 	if v.BucketError != "" || !quorum {

@@ -63,7 +63,7 @@ var riskRows = []Row{
 		Code: ClockSkew,
 		Area: AreaClocks,
 		Levels: []Level{
-			{Severity: Critical, When: "A machine's clock is wrong by " + Span(ClockFarOff) + " or more."},
+			{Severity: Critical, When: "A machine's clock is wrong by " + Span(ClockFarOff) + " or more, or a primary's clock is outvoted and behind."},
 			{Severity: Warning, When: "A clock differs by more than " + Span(ClockOff) + " from the majority of the servers and the bucket. In a tie, the bucket's clock counts as right. `redoubt doctor` also warns of a clock that differs from its own machine's by more than " + Span(ReviewedClockOff) + "."},
 		},
 		Impact: "A node whose clock is outvoted [keeps expiring keys at the right time](clocks.md#key-expiry). If it has too few witnesses, a primary whose clock is ahead deletes keys early, " +
