@@ -65,6 +65,8 @@ type Config struct {
 	State *controlstate.Keeper
 	// Clock is the machine's, which the caller keeps checking; nil: the system's time is believed.
 	Clock *wallclock.Clock
+	// Fitness must not block; nil: only the clock can make the machine unfit.
+	Fitness func() Fitness
 }
 
 // Plane is one control plane.
@@ -95,8 +97,9 @@ func Open(ctx context.Context, cfg Config) (*Plane, error) {
 	work := cfg.Backup
 	work.Etcd, work.Logger = cfg.Etcd, cfg.Logger
 	cfg.Backup.Pool = backup.NewPool(cfg.ID, work)
-	cfg.Backup.Pool.Clock = cfg.Clock
-	return &Plane{cfg: cfg, store: resources, fleet: fleet.Open(cfg.Etcd, fleet.Options{Logger: cfg.Logger})}, nil
+	p := &Plane{cfg: cfg, store: resources, fleet: fleet.Open(cfg.Etcd, fleet.Options{Logger: cfg.Logger})}
+	cfg.Backup.Pool.Clock, cfg.Backup.Pool.Fit = cfg.Clock, p.fit
+	return p, nil
 }
 
 // API is what the control plane serves.
@@ -129,8 +132,7 @@ func (p *Plane) Reconcile(ctx context.Context) error {
 		defer saving.Wait()
 		saving.Go(func() { p.cfg.State.Run(ctx) })
 	}
-	fit := func() bool { return !p.cfg.Clock.Verdict().Outvoted() }
-	err := reconcile.LeadIfFit(ctx, p.cfg.Etcd, p.cfg.ID, p.cfg.TTL, fit, func(ctx context.Context, f reconcile.Fence) error {
+	err := reconcile.LeadIfFit(ctx, p.cfg.Etcd, p.cfg.ID, p.cfg.TTL, p.fit, func(ctx context.Context, f reconcile.Fence) error {
 		p.cfg.Logger.Info("this control plane was elected leader", "id", p.cfg.ID)
 		var chores sync.WaitGroup
 		defer chores.Wait()
@@ -142,8 +144,8 @@ func (p *Plane) Reconcile(ctx context.Context) error {
 		err := p.unlessHalted(ctx, func(ctx context.Context) error { return p.manage(ctx, f) })
 		if ctx.Err() == nil {
 			p.cfg.Logger.Error("the reconciler stopped", "err", err)
-		} else if !fit() {
-			p.cfg.Logger.Warn("this control plane has a wrong clock, and is no longer the leader", "id", p.cfg.ID)
+		} else if errors.Is(context.Cause(ctx), reconcile.ErrResigned) {
+			p.announceResignation(ctx)
 		}
 		return err
 	})

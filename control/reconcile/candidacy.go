@@ -18,8 +18,8 @@ const (
 	fitnessEvery = 500 * time.Millisecond
 )
 
-// errResigned ends the term of an unfit leader.
-var errResigned = fmt.Errorf("%w: this one is unfit, and has resigned", ErrDeposed)
+// ErrResigned ends the term of an unfit leader.
+var ErrResigned = fmt.Errorf("%w: this one is unfit, and has resigned", ErrDeposed)
 
 // candidacy is what a control plane tells the others during one session.
 type candidacy struct {
@@ -53,7 +53,7 @@ func (c *candidacy) watch(ctx context.Context, fit func() bool) error {
 			continue // the session ends if etcd stays unavailable
 		}
 		if successors, _ := tooOld(ctx, c.cli, isUnfit); len(successors) > 0 { // the candidates without that word
-			return errResigned
+			return ErrResigned
 		}
 	}
 	return context.Cause(ctx)

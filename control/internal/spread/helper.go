@@ -33,7 +33,7 @@ func (p *Pool) Help(ctx context.Context) {
 	var running sync.WaitGroup
 	defer running.Wait()
 	for backoff.Sleep(ctx, helpEvery) == nil {
-		if !p.Clock.Verdict().Believed() {
+		if !p.Clock.Verdict().Believed() || !p.Fit() {
 			continue
 		}
 		// Only the newest task can be unclaimed.
@@ -94,7 +94,7 @@ func (p *Pool) help(ctx context.Context, kv *mvccpb.KeyValue, r record) error {
 	}
 }
 
-// executeWhile stops the task when its fence or its claim ends.
+// executeWhile stops the task when its fence or its claim ends, or the machine becomes unfit.
 func (p *Pool) executeWhile(ctx context.Context, fence reconcile.Fence, expired <-chan struct{}, t Task) ([]byte, error) {
 	var watching sync.WaitGroup
 	defer watching.Wait()
@@ -102,6 +102,9 @@ func (p *Pool) executeWhile(ctx context.Context, fence reconcile.Fence, expired 
 	defer cancel(nil)
 	watching.Go(func() {
 		for backoff.Sleep(ctx, helpEvery) == nil {
+			if !p.Fit() {
+				cancel(errors.New("its machine has become unfit"))
+			}
 			select {
 			case <-expired:
 				cancel(errors.New("the claim on the task has expired"))

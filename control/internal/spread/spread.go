@@ -95,6 +95,8 @@ type Config struct {
 type Pool struct {
 	// Clock may be set before Help, which claims no task unless it is believed: the snapshot would be misdated.
 	Clock *wallclock.Clock
+	// Fit may be replaced before Help, which claims no task while it is false, and gives up those that it runs.
+	Fit func() bool
 
 	cfg      Config
 	instance string
@@ -110,7 +112,7 @@ type Pool struct {
 
 // New sends no request.
 func New(cfg Config) *Pool {
-	return &Pool{cfg: cfg, instance: rand.Text(), turn: make(chan struct{}, 1)}
+	return &Pool{Fit: func() bool { return true }, cfg: cfg, instance: rand.Text(), turn: make(chan struct{}, 1)}
 }
 
 // load is what decides whether a machine takes a task.

@@ -8,6 +8,7 @@ import (
 	"maps"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -28,6 +29,7 @@ type machines struct {
 	leader *Pool
 	fence  reconcile.Fence
 	lease  clientv3.LeaseID
+	unfit  atomic.Bool // for all helpers
 
 	mu            sync.Mutex
 	running, most map[string]int
@@ -64,6 +66,7 @@ func (m *machines) add(name, version string, free Room) (*Pool, *world.Process) 
 			return []byte(name), backoff.Sleep(ctx, time.Minute)
 		},
 	})
+	p.Fit = func() bool { return !m.unfit.Load() }
 	go p.Help(m.t.Context()) // the bubble waits for it
 	return p, process
 }
@@ -180,4 +183,18 @@ func TestHelperIsFencedAndStops(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestUnfitHelperRunsNothing(t *testing.T) {
+	withLeader(t, Room{}, func(t *testing.T, m *machines) {
+		m.add("helper", "1", ample)
+		time.AfterFunc(5*time.Second, func() { m.unfit.Store(true) })
+		if _, err := m.run("shop"); !strings.Contains(fmt.Sprint(err), "unfit") {
+			t.Errorf("the running task: %v", err)
+		}
+		time.Sleep(2 * restFor)
+		if on, err := m.run("another"); on != "leader" || err != nil {
+			t.Errorf("ran on %q: %v", on, err)
+		}
+	})
 }

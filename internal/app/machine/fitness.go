@@ -45,19 +45,28 @@ func (s *supervisor) fitness() rolemove.Report {
 	status, r := s.status.Load(), s.meter.fitness()
 	r.Machine, r.Attempts = s.self.Name, s.moves.recent()
 	r.MovesOff, r.Stopping = status.Settings.AutomaticMoves != roster.MovesOn, status.Problem == stoppingProblem
+	if why := s.withdrawn.Load(); why != nil {
+		r.Withdrawn = *why
+	}
 	return r
 }
 
-// askFitness returns a report for each machine. That of a silent machine or an earlier version has only the name,
-// so it is neither better nor worse than any other.
 func askFitness(ctx context.Context, peers peer.Client, machines []roster.Machine) []rolemove.Report {
-	ctx, cancel := context.WithTimeout(ctx, tick)
+	return gatherReports(ctx, tick, machines, func(ctx context.Context, m roster.Machine) (rolemove.Report, error) {
+		return peer.Fitness.Call(ctx, peers, m, peer.None{})
+	})
+}
+
+// gatherReports returns a report for each machine. That of a silent machine or an earlier version has only the name,
+// so it is neither better nor worse than any other.
+func gatherReports(ctx context.Context, within time.Duration, machines []roster.Machine, ask func(context.Context, roster.Machine) (rolemove.Report, error)) []rolemove.Report {
+	ctx, cancel := context.WithTimeout(ctx, within)
 	defer cancel()
 	reports := make([]rolemove.Report, len(machines))
 	var all sync.WaitGroup
 	for i, m := range machines {
 		all.Go(func() {
-			if r, err := peer.Fitness.Call(ctx, peers, m, peer.None{}); err == nil {
+			if r, err := ask(ctx, m); err == nil {
 				reports[i] = r
 			}
 			reports[i].Machine = m.Name

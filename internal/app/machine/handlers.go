@@ -30,6 +30,8 @@ func (s *supervisor) listen() (stop func(), err error) {
 	})
 	s.meter.handle(server, s.dir)
 	peer.Fitness.Handle(server, func(context.Context, peer.None) (rolemove.Report, error) { return s.fitness(), nil })
+	peer.Suspect.Handle(server, s.hearComplaint)
+	peer.Trial.Handle(server, s.answerTrial)
 	peer.OldDisks.Handle(server, s.oldDisks)
 	peer.Restart.Handle(server, func(ctx context.Context, _ peer.None) (peer.None, error) {
 		if err := command(ctx, s.cfg.Program, []string{"server", "ls", "--help"}).Run(); err != nil {

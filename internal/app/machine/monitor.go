@@ -30,12 +30,7 @@ func (s *supervisor) monitor(ctx context.Context) {
 	meters.Go(func() { s.meter.watchChildren(ctx, s.dir) })
 	meters.Go(func() { s.meter.watchLifecycle(ctx, s.bucket) })
 	meters.Go(func() { s.meter.bucketClock.follow(ctx, s.witnesses.bucket) })
-	meters.Go(func() {
-		s.meter.watchBucket(ctx, func(ctx context.Context) error {
-			_, err := s.bucket.Machines(ctx)
-			return err
-		})
-	})
+	meters.Go(func() { s.meter.watchBucket(ctx, s.readBucket) })
 	c := checkup{etcd: s.etcd, peers: s.peers}
 	defer c.release()
 	var last wire.Health

@@ -23,6 +23,7 @@ import (
 	"github.com/redoubtdb/redoubt/internal/app/machine/home"
 	"github.com/redoubtdb/redoubt/internal/app/machine/member"
 	"github.com/redoubtdb/redoubt/internal/app/machine/peer"
+	"github.com/redoubtdb/redoubt/internal/app/machine/rolemove"
 	"github.com/redoubtdb/redoubt/internal/app/machine/roster"
 	"github.com/redoubtdb/redoubt/internal/base/backoff"
 	"github.com/redoubtdb/redoubt/internal/base/wallclock"
@@ -104,6 +105,9 @@ type supervisor struct {
 	moves    moveHistory
 	revision revisionState
 
+	complaints chan []rolemove.Shard  // for reviewSuspects
+	withdrawn  atomic.Pointer[string] // see bucketRoute
+
 	mu       sync.Mutex // held during a check; guards what follows, and saving the state
 	secrets  home.Secrets
 	member   *process
@@ -123,6 +127,7 @@ func Run(ctx context.Context, cfg Config) (err error) {
 	}
 	s := &supervisor{cfg: cfg, dir: cfg.Dir, self: state.Self, log: cfg.Logger, started: time.Now().UTC(), peers: peer.NewClient(cfg.Dir)}
 	defer s.peers.Close()
+	s.complaints = make(chan []rolemove.Shard, maxComplaints)
 	s.saved.Store(&state)
 	s.dir.ReserveSpace(state.Settings)
 	if s.secrets, err = s.dir.Secrets(); err != nil {
@@ -185,6 +190,9 @@ func (s *supervisor) run(ctx context.Context) error {
 	background.Go(func() { s.hints.run(ctx, s.state(), func() bool { return s.status.Load().Quorum }) })
 	background.Go(func() { s.repeat(ctx, 3*tick, "cannot update the clusters' engines", s.tendEngines) })
 	background.Go(func() { c.watchLeadership(ctx, func() roster.View { return s.state().View }, &s.moves) })
+	background.Go(func() { s.reportUnreached(ctx) })
+	background.Go(func() { s.reviewSuspects(ctx) })
+	background.Go(func() { s.bucketRoute().watch(ctx) })
 	background.Go(func() { s.monitor(ctx) })
 	background.Go(func() { s.witnesses.watch(ctx, s.log) })
 	background.Go(func() { s.finishRestart(ctx) })

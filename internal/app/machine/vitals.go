@@ -21,6 +21,7 @@ import (
 	"github.com/redoubtdb/redoubt/internal/base/backoff"
 	"github.com/redoubtdb/redoubt/internal/base/diskspace"
 	"github.com/redoubtdb/redoubt/internal/telemetry/certexpiry"
+	"github.com/redoubtdb/redoubt/internal/telemetry/insight"
 )
 
 const (
@@ -41,6 +42,7 @@ type meter struct {
 	measured time.Time
 	synced   time.Time // of the latest of last.Syncs
 	refused  time.Time // since when heartbeats have failed
+	reading  time.Time // since when a read of the bucket has been in progress, or zero
 
 	bucketClock bucketClock
 }
@@ -130,16 +132,33 @@ func (m *meter) noteHeartbeat(err error) {
 func (m *meter) watchBucket(ctx context.Context, read func(context.Context) error) {
 	for ctx.Err() == nil {
 		pause, problem := bucketEvery, ""
+		m.mu.Lock()
+		m.reading = time.Now()
+		m.mu.Unlock()
 		limited, cancel := context.WithTimeout(ctx, changeTimeout)
 		if err := read(limited); err != nil && ctx.Err() == nil {
 			pause, problem = measureEvery, err.Error()
 		}
 		cancel()
 		m.mu.Lock()
-		m.last.BucketChecked, m.last.BucketError = true, problem
+		m.last.BucketChecked, m.last.BucketError, m.reading = true, problem, time.Time{}
 		m.mu.Unlock()
 		_ = backoff.Sleep(ctx, pause) // the loop checks ctx
 	}
+}
+
+// bucketInDoubt reports whether this machine's access to the bucket is worth a comparison with the others'.
+func (m *meter) bucketInDoubt() bool {
+	for _, c := range m.prober.Report().Clusters {
+		for _, r := range c.Primaries {
+			if r.Outcome == insight.LogFull { // a busy shard gets there before the next read
+				return true
+			}
+		}
+	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.last.BucketError != "" || !m.reading.IsZero() && time.Since(m.reading) > trialTime
 }
 
 // measureDisks returns each file system of a server's directory once.

@@ -73,7 +73,7 @@ var pathRows = []Row{
 		Code:   PrimaryUnreachable,
 		Area:   AreaNodes,
 		Levels: []Level{{Severity: Critical, When: "No machine has been able to connect to a shard's primary for " + Span(RefusalGrace) + ". In cluster mode, the primary's own machine does not count."}},
-		Impact: "New connections to that shard time out or are closed. The primary still reaches etcd, so no replica takes over by itself.",
+		Impact: "New connections to that shard time out or are closed. The primary still reaches etcd, so its lease does not expire. The servers [fail it over](automatic-moves.md#a-primary-cannot-be-reached) if they reach a replica, unless a hold or the limit on moves prevents that.",
 		Advice: "Check the firewall of the primary's machine, or run `redoubt failover --cluster {cluster}`.",
 		Steps: []string{
 			"Run `redoubt cluster show {cluster}` for the primary's machine and port.",

@@ -8,7 +8,8 @@ var storageRows = []Row{
 		Code:   BucketUnreachable,
 		Area:   AreaStore,
 		Levels: []Level{{Severity: Critical, When: "A server cannot read the bucket, or the requests of a node have failed for " + Span(StoreErrorGrace) + "."}},
-		Impact: "Nothing at first. Writes fail with `-LOGFULL` once the log head is full, and no node can start. No acknowledged write is lost.",
+		Impact: "Nothing at first. Writes fail with `-LOGFULL` once the log head is full, and no node can start. No acknowledged write is lost. " +
+			"If only one server is affected, its [roles move to the others](automatic-moves.md#one-machine-cannot-reach-the-bucket).",
 		Advice: "Do not restart nodes. Check the network, the bucket's policy and the access keys. To replace the keys, run `redoubt server set --access-keys FILE`.",
 		Steps: []string{
 			"**Do not restart nodes, and avoid failovers.** A node cannot load without the bucket.",

@@ -42,6 +42,13 @@ func TestOutages(t *testing.T) {
 	}
 }
 
+func TestUnfitPrimaries(t *testing.T) {
+	testenv.Exhaustive(t)
+	if isolate(t, testenv.Redoubt) {
+		runCampaign(t, "unreachable-primary,cut-link,bucket-route")
+	}
+}
+
 // runCampaign runs the selected steps. Without any, it runs a seeded plan for -duration, or else gateSteps.
 func runCampaign(t *testing.T, selected string) {
 	seed, began := testenv.Seed(t, 1), time.Now()

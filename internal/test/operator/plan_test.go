@@ -51,6 +51,10 @@ var actions = map[string]action{
 	"early-certificate": {issueEarlyCertificate, nil},
 	"export":            {abandonExport, nil},
 
+	"unreachable-primary": {filterPrimary, nil},
+	"cut-link":            {cutLinkToPrimary, nil},
+	"bucket-route":        {cutPrimaryFromBucket, nil},
+
 	"lose-etcd":       {loseEtcd, []modifier{twice, interrupted}},
 	"lose-two":        {loseTwoMachines, []modifier{twice, interrupted}},
 	"forced-recovery": {forceRecoveryInMinority, []modifier{twice, interrupted}},

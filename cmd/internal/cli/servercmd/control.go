@@ -61,7 +61,8 @@ type controlOptions struct {
 	metrics             metricsOptions
 	logLevel, logFormat string
 	serverDir           string
-	clock               *wallclock.Clock // nil without serverDir
+	clock               *wallclock.Clock     // nil without serverDir
+	fitness             func() plane.Fitness // likewise
 }
 
 const controlLong = `Runs a control plane until it is stopped. It serves the HTTP API that "redoubt cluster",
@@ -213,6 +214,15 @@ func runControl(cmd *cobra.Command, o *controlOptions) (err error) {
 			return fmt.Errorf("--clock-witnesses: %w", err)
 		}
 		defer stopWatching()
+		report, stopAsking, err := machine.WatchFitness(ctx, home.Dir(o.serverDir))
+		if err != nil {
+			return fmt.Errorf("--clock-witnesses: %w", err)
+		}
+		defer stopAsking()
+		o.fitness = func() plane.Fitness {
+			r := report()
+			return plane.Fitness{Problem: r.Withdrawn, MovesOff: r.MovesOff}
+		}
 	}
 	p, err := o.open(ctx, cli, log, registry)
 	if err != nil {
@@ -267,7 +277,7 @@ func (o *controlOptions) open(ctx context.Context, cli *clientv3.Client, log *sl
 		Policy: reconcile.Policy{HostGrace: o.hostGrace, EndpointAddress: o.endpointAddress, ReshardRate: cmp.Or(int64(o.reshardRate), -1)},
 		Keys:   o.trust.wrap.keys, CAOverlap: o.trust.overlap, EtcdIssuer: o.trust.issuer(), EtcdAuth: o.trust.etcdAuth,
 		Backup: backup.Config{Program: own, Args: o.childFlags(), TempDir: o.tempDir, Store: o.store(log)},
-		State:  o.state.keeper, Clock: o.clock,
+		State:  o.state.keeper, Clock: o.clock, Fitness: o.fitness,
 	})
 }
 

@@ -39,6 +39,7 @@ type watched struct {
 
 	endpoint atomic.Pointer[fleet.Endpoint]
 	last     atomic.Pointer[Cluster]
+	connects connects
 
 	targets  targets
 	readAt   time.Time
@@ -96,6 +97,7 @@ func (w *watched) reread(ctx context.Context) (ok bool) {
 	t, err := w.read(ctx)
 	if w.etcdAway = err != nil; err == nil {
 		w.targets, w.readAt = t, time.Now()
+		w.connects.keep(t.primaries)
 	}
 	return err == nil
 }
@@ -162,6 +164,6 @@ func (w *watched) probePrimary(ctx context.Context, last Result, n etcdfence.Nod
 	if n.ID == "" {
 		return last.followedBy(insight.Verdict{Outcome: insight.NoPrimary, Detail: "no primary is registered"}, "", 0, time.Now())
 	}
-	a, took := w.probe(ctx, w.targets.node(n))
+	a, took := w.probe(w.connects.trace(ctx, n.Shard), w.targets.node(n))
 	return last.followedBy(a.Verdict, n.ID, took, time.Now())
 }

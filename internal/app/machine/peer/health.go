@@ -14,6 +14,12 @@ const (
 	Fitness     Route[None, rolemove.Report] = "/v1/fitness"
 )
 
+// The routes with which machines find an unfit primary.
+const (
+	Suspect Route[[]rolemove.Shard, None]    = "/v1/suspect"
+	Trial   Route[[]string, rolemove.Report] = "/v1/trial" // takes the addresses of nodes
+)
+
 // Metrics are those of a machine's etcd member.
 type Metrics struct {
 	Page string    `json:"page"` // in Prometheus's text format

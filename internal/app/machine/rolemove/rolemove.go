@@ -6,7 +6,7 @@
 // All roles share these rules:
 //
 //   - The holder is compared with its peers, never with a constant alone. If all are bad, nothing moves.
-//   - Two other machines must each be clearly better.
+//   - Two other machines must each be clearly better. For a primary, [DecidePrimary] has them compare it with a replica.
 //   - A role moves at most twice an hour, and waits longer after a move that has failed or has not helped.
 //   - A machine that has given a role up is the last choice for it during the next hour.
 //   - Nothing moves during a hold, or if any machine has automatic moves turned off.
@@ -48,6 +48,10 @@ type Report struct {
 	EtcdHasLeader bool          `json:"etcd_has_leader,omitempty"`
 	Syncs         health.Syncs  `json:"syncs_ns,omitempty"`
 	SyncsAge      time.Duration `json:"syncs_age_ns"` // of the latest measurement
+
+	// Withdrawn is the evidence for which its control plane neither leads nor runs jobs, if others can.
+	Withdrawn string `json:"withdrawn,omitempty"`
+	Paths            // only in the answer to a trial
 }
 
 // Move is a handover between two machines.
@@ -84,12 +88,15 @@ type Decision struct {
 
 // Decide returns the move that is due.
 func Decide(f Facts) Decision {
-	better := slices.DeleteFunc(f.Successors(), func(r Report) bool { return r.Stopping || f.Compare(f.Holder, r) == "" })
-	off := slices.ContainsFunc(f.reports(), func(r Report) bool { return r.MovesOff })
-	if off || f.Held || len(better) < witnesses || f.backsOff() {
+	if !f.Unfit() || !f.mayMove() {
 		return Decision{}
 	}
-	return Decision{Move{f.Role, f.Holder.Machine, better[0].Machine}, f.Compare(f.Holder, better[0])}
+	best := f.better()[0]
+	return Decision{Move{f.Role, f.Holder.Machine, best.Machine}, f.Compare(f.Holder, best)}
+}
+
+func (f Facts) mayMove() bool {
+	return !f.Held && !f.backsOff() && !slices.ContainsFunc(f.reports(), func(r Report) bool { return r.MovesOff })
 }
 
 // Successors returns the other machines, best first, for any handover. It omits none: an unfit holder beats no holder.
@@ -134,4 +141,24 @@ func (f Facts) backsOff() bool {
 		return all[0].Age < afterVainMove
 	}
 	return all[0].Age < afterMove
+}
+
+// Among returns the facts of a role from the reports of all machines.
+func Among(reports []Report, role Role, holder string, compare Comparison) Facts {
+	f := Facts{Role: role, Compare: compare, Holder: Report{Machine: holder}}
+	for _, r := range reports {
+		if r.Machine == holder {
+			f.Holder = r
+		} else {
+			f.Others = append(f.Others, r)
+		}
+	}
+	return f
+}
+
+// Unfit reports whether two machines are clearly better than the holder, whether or not a move is allowed.
+func (f Facts) Unfit() bool { return len(f.better()) >= witnesses }
+
+func (f Facts) better() []Report {
+	return slices.DeleteFunc(f.Successors(), func(r Report) bool { return r.Stopping || f.Compare(f.Holder, r) == "" })
 }

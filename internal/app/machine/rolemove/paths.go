@@ -1,0 +1,29 @@
+package rolemove
+
+import "fmt"
+
+// Result is what a machine has found when it tried a path. It is empty if the attempts disagree, or none was made.
+type Result string
+
+// The results.
+const (
+	Works Result = "works"
+	Fails Result = "fails"
+)
+
+// Paths are the results of a trial that all machines run at the same time.
+type Paths struct {
+	Bucket Result            `json:"bucket,omitempty"`
+	Ports  map[string]Result `json:"ports,omitempty"` // TCP connections, by address
+}
+
+// ControlPlane is one machine's part in the control plane: it may lead, and runs jobs. Its comparison is [LostBucket].
+func ControlPlane(machine string) Role { return Role("control-plane/" + machine) }
+
+// LostBucket is the Comparison of two machines' access to the bucket.
+func LostBucket(machine, other Report) string {
+	if machine.Bucket != Fails || other.Bucket != Works {
+		return ""
+	}
+	return fmt.Sprintf("%s cannot read the bucket, but %s can", machine.Machine, other.Machine)
+}
