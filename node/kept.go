@@ -83,7 +83,8 @@ func abandonTerm(ctx context.Context, n *Node, term *etcdfence.Term, why error) 
 func claimNextTerm(n *Node, term *etcdfence.Term) {
 	self := etcdfence.NodeInfo{Repair: n.repair.Describe(), Clock: n.timekeeper.Describe()}
 	_, outage := n.store.Outage()
-	if self.Unreliability() == 0 && term.HeadBytes()+n.kept.Stored(!outage)+headReserve <= term.HeadLimit() {
+	fit := self.Unreliability() == 0 && !n.placement.unfit.has(n.cfg.NodeID)
+	if fit && term.HeadBytes()+n.kept.Stored(!outage)+headReserve <= term.HeadLimit() {
 		term.AskForHeadStart()
 	}
 }
