@@ -54,6 +54,7 @@ var actions = map[string]action{
 	"unreachable-primary": {filterPrimary, nil},
 	"cut-link":            {cutLinkToPrimary, nil},
 	"bucket-route":        {cutPrimaryFromBucket, nil},
+	"etcd-pauses":         {pauseEtcdRepeatedly, nil},
 
 	"lose-etcd":       {loseEtcd, []modifier{twice, interrupted}},
 	"lose-two":        {loseTwoMachines, []modifier{twice, interrupted}},

@@ -5,9 +5,9 @@ package main
 var features = []feature{
 	{
 		name: "the log and failover",
-		sources: `wal/ etcdfence/ s3segments/ node/*.go node/internal/engine/ node/internal/replica/
+		sources: `wal/ etcdfence/ s3segments/ node/*.go node/internal/engine/ node/internal/replica/ node/internal/coord/kept/
 			internal/base/ internal/etcd/ internal/storage/clusterlog/`,
-		tests: `test/(faults|sim|s3usage)/|failover|crash|EtcdLeader|putback|owner`,
+		tests: `test/(faults|sim|s3usage)/|failover|crash|EtcdLeader|PausesOfEtcd|putback|owner`,
 	},
 	{
 		name: "connections and relays",
