@@ -93,7 +93,8 @@ func filterOneRelay(w *world) {
 	w.await(healthCheck, "shop's nodes stay where they are", w.east.settled)
 	hosts := w.shopHosts()
 	m := pick(w.rand, slices.DeleteFunc(slices.Clone(w.east.machines), func(m *machine) bool { return slices.Contains(hosts, m) }))
-	remove, began := w.filterNodes(m.Host.Address), time.Now()
+	remove := w.filterNodes(m.Host.Address)
+	w.awaitOutage(outage{code: condition.EndpointDown, only: m})
 	w.await(applicationCheck, "the relay closes its port", func(ctx context.Context) error {
 		nc, err := new(net.Dialer).DialContext(ctx, "tcp", net.JoinHostPort(m.Host.Address, w.east.app.port()))
 		if errors.Is(err, syscall.ECONNREFUSED) {
@@ -103,8 +104,6 @@ func filterOneRelay(w *world) {
 		}
 		return err
 	})
-	w.t.Logf("  the port closes after %.0f s", time.Since(began).Seconds())
-	w.awaitOutage(outage{code: condition.EndpointDown, only: m})
 
 	d := runbooks.Follow(w, m.Command, condition.EndpointDown, "shop", m.Name)
 	d.Run("redoubt cluster show")

@@ -170,7 +170,7 @@ func TestWhichRelayIsRestarted(t *testing.T) {
 			s.check(t.Context())
 			s.events.Wait()
 		}
-		if (s.kills == 1) != c.restart || len(s.recorded) != s.kills {
+		if (s.kills > 0) != c.restart || s.kills > 1 || len(s.recorded) != s.kills {
 			t.Errorf("%s: %d restarts, with the events %q", name, s.kills, s.recorded)
 		}
 	}
