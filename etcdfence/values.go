@@ -110,6 +110,8 @@ type NodeInfo struct {
 	Observed   bool   `json:"observed,omitempty"` // it answers observers, see RegisterObserver
 	Indexing   bool   `json:"indexing,omitempty"` // it is a replica that still builds the search indexes of the data that it loaded
 	Checksum   int    `json:"checksum,omitempty"` // the version of the checksums by which it verifies its memory; 0: it does not
+	// KeptWrites: it is a deposed primary that still has its data, with uncommitted writes. Its Role is "loading".
+	KeptWrites bool `json:"kept_writes,omitempty"`
 	// UnreadUsers are the managed users whose rules it cannot read; nil: none.
 	UnreadUsers *UnreadUsers   `json:"unread_users,omitempty"`
 	Encryption  NodeEncryption `json:"encryption,omitzero"`

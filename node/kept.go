@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
@@ -19,6 +20,17 @@ import (
 // keptHeadStart is how long replicas leave the shard to a deposed primary that has kept its writes. After an outage,
 // nodes reconnect to etcd up to that much apart.
 const keptHeadStart = 1500 * time.Millisecond
+
+// keptHeadStartLeft is how much longer a replica waits, which could have campaigned so long ago. The deposed primary
+// may count an outage as a lapse in contact although the replica does not. So once it has registered its kept writes,
+// it also gets the time for its checks after a lapse.
+func keptHeadStartLeft(waited time.Duration, deposed string, peers []etcdfence.NodeInfo) time.Duration {
+	const recheck = 100 * time.Millisecond
+	if slices.ContainsFunc(peers, func(p etcdfence.NodeInfo) bool { return p.ID == deposed && p.KeptWrites }) {
+		return min(recheck, keptHeadStart+rollCallFor+segmentCheckTimeout-waited)
+	}
+	return keptHeadStart - waited
+}
 
 func newKeptWrites(n *Node) *kept.Writes {
 	e := n.engine
@@ -42,6 +54,7 @@ func newKeptWrites(n *Node) *kept.Writes {
 // discardKept gives up the kept writes, and returns the error with which runRoles replaces the data.
 func discardKept(n *Node, why error) error {
 	n.kept.Forget()
+	defer n.engine.Kept.Store(false)
 	if repair.Quarantines(why) {
 		return why // the quarantine may have to save the data
 	}

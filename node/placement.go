@@ -26,16 +26,16 @@ type placement struct {
 	sharded atomic.Bool // nodes of other shards are registered
 	unfit   unfitNodes
 
-	mu           sync.Mutex
-	etcd         etcdfence.Members // as last probed
-	distance     locality.Distance
-	decision     locality.Decision     // zero unless the node is the primary
-	lastPrimary  string                // ID
-	requests     [2]etcdfence.Handover // the last one of each of the two latest epochs that had any, newest first
-	yieldedIn    int64                 // the epoch after which the node last gave another a head start
-	yieldUntil   time.Time
-	granted      int64 // the last request of a deposed primary for a head start
-	grantedUntil time.Time
+	mu          sync.Mutex
+	etcd        etcdfence.Members // as last probed
+	distance    locality.Distance
+	decision    locality.Decision     // zero unless the node is the primary
+	lastPrimary string                // ID
+	requests    [2]etcdfence.Handover // the last one of each of the two latest epochs that had any, newest first
+	yieldedIn   int64                 // the epoch after which the node last gave another a head start
+	yieldUntil  time.Time
+	granted     int64 // the last request of a deposed primary for a head start
+	grantedAt   time.Time
 }
 
 // heard records a request for a planned failover. Two watches deliver them, so they may repeat.
@@ -154,9 +154,9 @@ func (n *Node) headStartLeft(lastEpoch int64) time.Duration {
 	}
 	if deposed != "" && !named {
 		if p.granted != asked {
-			p.granted, p.grantedUntil = asked, time.Now().Add(keptHeadStart)
+			p.granted, p.grantedAt = asked, time.Now()
 		}
-		if left := time.Until(p.grantedUntil); left > 0 {
+		if left := keptHeadStartLeft(time.Since(p.grantedAt), deposed, n.replicas()); left > 0 {
 			return left
 		}
 	}

@@ -63,6 +63,9 @@ func (m *member) serving() bool {
 	return m.node != nil && (m.node.Role == rolePrimary || m.node.Role == roleReplica)
 }
 
+// keepsWrites reports whether it is a deposed primary that serves nothing, but still has its data.
+func (m *member) keepsWrites() bool { return m.node != nil && m.node.KeptWrites }
+
 // role is what a node is to clients: etcd's leader key says who the primary is, and what
 // nodes say of themselves follows it a moment later.
 func (m *member) role() string {

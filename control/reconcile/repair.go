@@ -6,8 +6,9 @@ import (
 	"github.com/redoubtdb/redoubt/internal/storage/verdict"
 )
 
-// awaitRepair reports whether the shard's nodes disagree about its data, or storage cannot restore it. Any node may then have
-// the only correct copy, so none that has data is stopped or restarted. Certificates are still renewed, which needs no restart.
+// awaitRepair reports whether the shard's nodes disagree with each other or with the log, or storage cannot restore the data.
+// Any node may then have the only correct copy, so none that has data is stopped or restarted.
+// Certificates are still renewed, which needs no restart.
 func (s *shardDecider) awaitRepair() bool {
 	i := slices.IndexFunc(s.run, func(m *member) bool {
 		// A replica that delays its reload has nothing to lose, and an upgrade or another machine may be its cure.
@@ -21,6 +22,8 @@ func (s *shardDecider) awaitRepair() bool {
 		}
 	case s.in.Damage[s.i].Critical && slices.ContainsFunc(s.run, (*member).serving):
 		s.pend("shard %d is waiting for the repair of its storage, without which no node can restart: see `redoubt verify --cluster %s`", s.i, s.in.Cluster.Name)
+	case slices.ContainsFunc(s.run, (*member).keepsWrites): // it seems to have no data, but may have the only copy
+		s.pend("shard %d is waiting for its former primary to commit or discard its last writes", s.i)
 	default:
 		return false
 	}

@@ -49,5 +49,5 @@ func (d *decider) storageHasTheData() bool {
 // registration and fails its agent's checks, so an unregistered process counts until its host is given up.
 func (d *decider) mayHoldData(m *member) bool {
 	unregistered := m.node == nil && m.Status != nil && (m.Status.State == fleet.Running || m.Status.State == fleet.Starting)
-	return m.Goal == fleet.Run && (m.serving() || unregistered && (&shardDecider{decider: d}).gone(m) == "")
+	return m.Goal == fleet.Run && (m.serving() || m.keepsWrites() || unregistered && (&shardDecider{decider: d}).gone(m) == "")
 }

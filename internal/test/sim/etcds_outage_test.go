@@ -96,11 +96,12 @@ func TestClientsOfOtherShardsOutlastAnEtcdOutage(t *testing.T) {
 				c.wantMessages(other, 2).wantNothing(outage, false)
 				resume()
 
-				// A primary that loses its lease with an uncommitted write loads its data again.
+				// A primary with an uncommitted write that another node has overtaken loads its data again.
 				writer := shardedTest{c.Sharded, c.t}.dial(c.primary(2))
 				heal := c.Fabric.Add(fabric.Rule{From: "s2n1", To: "c", Effect: fabric.Refuse})
 				writer.Send("SET a uncommitted")
 				time.Sleep(10 * time.Second)
+				c.ok(leadBriefly(c.ctx, c.Shards[2].Fence))
 				heal()
 				c.want(2, "INCR a", "1")
 

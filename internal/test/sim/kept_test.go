@@ -1,16 +1,22 @@
 package sim
 
 import (
+	"context"
+	"errors"
 	"fmt"
+	"io"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/test/bubble"
 	"github.com/redoubtdb/redoubt/internal/test/sim/fabric"
 	"github.com/redoubtdb/redoubt/internal/test/sim/memetcd"
 	"github.com/redoubtdb/redoubt/internal/test/sim/mems3"
 	"github.com/redoubtdb/redoubt/node"
+	"github.com/redoubtdb/redoubt/node/command/commandtest"
+	"github.com/redoubtdb/redoubt/wal"
 )
 
 // These tests are about a deposed primary that keeps its uncommitted writes. Most run without S3, so that no node can reload.
@@ -74,6 +80,25 @@ func (s *scene) overfillTheHead() (resumeSealing func()) {
 	return resumeSealing
 }
 
+// leadBriefly opens a term in a shard without a primary, and resigns.
+func leadBriefly(ctx context.Context, shard *etcdfence.Shard) error {
+	st, err := shard.State(ctx)
+	if err != nil {
+		return err
+	}
+	tail := st.Sealed.Position()
+	if st.Tail > tail.Seq {
+		if err := shard.ReadHead(ctx, st.Tail, st.Tail, func(e *wal.Entry, _ int) error { tail = e.Position(); return nil }); err != nil {
+			return err
+		}
+	}
+	term, err := shard.Campaign(ctx, etcdfence.Candidate{NodeID: "other"}, tail)
+	if err != nil {
+		return err
+	}
+	return errors.Join(term.Append(ctx, tail.Next(wal.KindEpochOpened, term.Epoch(), time.Now().UnixMilli(), []byte("other"))), term.Close())
+}
+
 func inScene(t *testing.T, scenario func(*scene) error) {
 	t.Helper()
 	if err := stage(t, scenario); err != nil {
@@ -102,6 +127,46 @@ func TestRepeatedPausesOfEtcdNeedNoReload(t *testing.T) {
 					return fmt.Errorf("a search at %s: %v, %v", n.ID, got, err)
 				}
 			}
+		}
+		return nil
+	})
+}
+
+// Only the primary is out of contact for long enough to hold a roll call, and its listing of the bucket times out.
+func TestHeadStartOutlastsTheChecksAfterALapse(t *testing.T) {
+	inScene(t, func(s *scene) error {
+		s.addReplica()
+		defer s.Fabric.Add(fabric.Rule{To: mems3.Host, Effect: fabric.Drop})()
+		heal := s.cutFromEtcd(fabric.Refuse)
+		s.unanswered("INCR", "k")
+		for range 2 { // each start extends the leases, so the replica renews its registration but cannot take over
+			s.Etcd.LoseQuorum()
+			time.Sleep(time.Second)
+			s.Etcd.Start()
+			time.Sleep(1200 * time.Millisecond)
+		}
+		heal()
+		s.awaitSamePrimary()
+		return s.reads(s.primary, "k", "1")
+	})
+}
+
+func TestSubscriberDoesNotSilentlyMissAKeptMessage(t *testing.T) {
+	inScene(t, func(s *scene) error {
+		s.Etcd.LoseQuorum()
+		s.unanswered("EVAL", "redis.call('INCR', KEYS[1]) redis.call('PUBLISH', 'news', 'k')", 1, "k")
+		time.Sleep(lease)
+		if got, err := s.primary.Do(s.ctx, "DEBUG", "DIGEST"); err == nil {
+			return fmt.Errorf("the uncommitted data has the digest %v", got)
+		}
+		c := commandtest.Dialer{Dial: s.Admin.Network.DialContext, Lifetime: recoverWithin}.Talk(s.t, s.primary.Addr)
+		if got := c.Get("SUBSCRIBE news"); !strings.Contains(got, "news") {
+			return fmt.Errorf("SUBSCRIBE: %s", got)
+		}
+		s.Etcd.Start()
+		s.awaitSamePrimary()
+		if got, err := c.R.ReadString('\n'); !errors.Is(err, io.EOF) {
+			return fmt.Errorf("the subscriber got %q, %v", got, err)
 		}
 		return nil
 	})

@@ -81,7 +81,7 @@ func (c *moveTest) resumeAfter(out *recovery.Outcome, want ...recovery.Loss) {
 	}
 }
 
-// The replica is cut off, and the primary drops its data because a write is in flight. The new etcd denies both.
+// The replica is cut off, and the primary serves nothing because a write is in flight. The new etcd denies both.
 func TestRescueKeepsWritesThatOnlyThePrimaryHasSeen(t *testing.T) {
 	var denied atomic.Bool
 	o := denying(func(clientv3.Op) bool { return denied.Load() })
@@ -93,7 +93,7 @@ func TestRescueKeepsWritesThatOnlyThePrimaryHasSeen(t *testing.T) {
 		c.World.Etcd.Stop()
 		time.Sleep(5 * time.Second)
 		if a.stop(); !primary.Is(node.RoleLoading) {
-			c.t.Fatal("the primary has kept its data")
+			c.t.Fatal("the primary has no uncommitted write")
 		}
 		denied.Store(true)
 		wipe(c.World.Etcd)

@@ -61,6 +61,7 @@ type Engine struct {
 	Fresh   *fresh.Gate // of reads that must not be stale; somebody has to Run it
 
 	Dismissing atomic.Bool // the region is a former primary that sends its clients away, see dismiss.go
+	Kept       atomic.Bool // the data has uncommitted writes that a later term may commit, see kept.go
 	Dialect    Dialect
 
 	ImplicitReadonly bool // replica-implicit-readonly; under the lock

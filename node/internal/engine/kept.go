@@ -25,7 +25,12 @@ func ConfirmKept(e *Engine, at wal.Position, timeMs int64) {
 }
 
 // ReleaseKept ends the quarantine of data that equals the log. Engine.Ready must follow.
-func ReleaseKept(e *Engine) { e.quarantined = false }
+func ReleaseKept(e *Engine) {
+	e.quarantined = false
+	e.Kept.Store(false)
+	// Clients may have subscribed again meanwhile, and the messages of the kept writes are lost.
+	e.Broker.Subscribers.CloseAll()
+}
 
 // DropUncommitted gives up data with changes that the log will never have. Irreplaceable data is only quarantined.
 func DropUncommitted(e *Engine) {

@@ -124,6 +124,7 @@ func (e *Engine) StepDown(tail wal.Position, left time.Duration) (clean bool) {
 	e.Broker.EndTerm(t.epoch, t.executed, t.generation)
 	e.Tracker.InvalidateAll()
 	if !clean && t.kept {
+		e.Kept.Store(true)
 		Quarantine(e)
 	} else if !clean {
 		DropUncommitted(e)

@@ -21,6 +21,8 @@ func debugRows() []*command.Command {
 	}}
 }
 
+const errLoading = "LOADING Redis is loading the dataset in memory"
+
 const errDebugOff = `ERR DEBUG command not allowed. If the enable-debug-command option is set to "local", you can run it from a local connection, otherwise you need to set this option in the configuration file, and then restart the server.`
 
 // debugSubcommand is one subcommand of DEBUG, for min to max arguments behind its
@@ -83,6 +85,10 @@ func init() {
 func debugCommand(x *command.Ctx) {
 	if !of(x).debugAllowed(engine.SessionOf(x).Peer()) {
 		x.Out.Error(errDebugOff)
+		return
+	}
+	if of(x).engine.Kept.Load() {
+		x.Out.Error(errLoading)
 		return
 	}
 	sub, ok := debugSubcommands[strings.ToUpper(string(x.Args[1]))]

@@ -42,7 +42,7 @@ func debugLoadAOF(x *command.Ctx) {
 func debugReplace(x *command.Ctx, read func() (*keyspace.Keyspace, error)) {
 	e := of(x).engine
 	if e.Role() == engine.Loading { // replacing the data would end its quarantine
-		x.Out.Error("LOADING Redis is loading the dataset in memory")
+		x.Out.Error(errLoading)
 		return
 	}
 	if !e.Unwritten() {
