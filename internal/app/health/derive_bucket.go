@@ -10,6 +10,10 @@ import (
 	"github.com/redoubtdb/redoubt/internal/telemetry/insight"
 )
 
+// uploadTime is how overdue a segment can seem although uploads work: it takes time to store, and the sealed pointer is
+// read before the node answers.
+const uploadTime = 5 * time.Second
+
 // checkBucketAccess reports a node whose requests to the bucket fail. Any success ends an outage for the node, so it
 // sees many short ones if only writes are refused. The condition therefore stays until the log is uploaded again.
 func (s subject) checkBucketAccess(n Node, shard admin.ShardStatus) {
@@ -24,7 +28,7 @@ func (s subject) checkBucketAccess(n Node, shard admin.ShardStatus) {
 	switch {
 	case v.StoreError != "" && (earlier >= 0 || overdue >= condition.StoreErrorGrace || s.isOutage(v.StoreErrorFor)):
 		s.add(condition.BucketUnreachable, critical, "%s cannot access the bucket: %s", n.ID, v.StoreError)
-	case earlier >= 0 && overdue > 0:
+	case earlier >= 0 && overdue > uploadTime:
 		s.add(condition.BucketUnreachable, critical, "%s", s.past.reported[earlier].Message)
 	}
 }

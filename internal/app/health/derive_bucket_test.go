@@ -18,6 +18,9 @@ var _ = register([]deriveCase{
 	{"requests fail again", "critical BucketUnreachable shop", func(f *fixture) { f.afterOutage().storeFails(time.Second) }},
 	{"uploads fail between reads", "critical BucketUnreachable shop", func(f *fixture) { f.storeFails(time.Second); f.shard.SealedAt = now.Add(-30 * time.Second) }},
 	{"bucket is back", "", func(f *fixture) { f.afterOutage() }},
+	{"bucket is back, with short segments", "", func(f *fixture) {
+		f.afterOutage().shard.SealedAt, f.primary.Vitals.SegmentAge = now.Add(-3*time.Second), time.Second
+	}},
 	{"outdated registration", "", func(f *fixture) { f.replica.ObjectStorage = "away" }},
 	{"older node's outage", "critical BucketUnreachable shop, unknown ReportMissing shop", func(f *fixture) { f.replica.ObjectStorage, f.replica.Answer.Vitals = "away", nil }},
 	{"lifecycle rule", "critical BucketUnsafe shop", func(f *fixture) {
