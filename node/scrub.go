@@ -37,6 +37,7 @@ func (s *scrubbing) run(ctx context.Context, cfg *Config, store *s3segments.Stor
 		}
 		return nil
 	}
+	r.Replacing = func(ctx context.Context) bool { return publishingSnapshot(ctx, shard) }
 	var compared time.Time
 	r.AfterPass = func(ctx context.Context) {
 		if cfg.ManagedParameters || time.Since(compared) < etcdhash.Every { // a control plane compares them itself
@@ -48,4 +49,14 @@ func (s *scrubbing) run(ctx context.Context, cfg *Config, store *s3segments.Stor
 		}
 	}
 	r.Run(ctx)
+}
+
+// publishingSnapshot reports whether a snapshot from memory is known to be requested and unfinished.
+func publishingSnapshot(ctx context.Context, shard *etcdfence.Shard) bool {
+	record, err := shard.Repair(ctx)
+	if err != nil || record.Request.Action != etcdfence.PublishSnapshot {
+		return false
+	}
+	nodes, err := shard.Peers(ctx)
+	return record.Request.Waiting(time.Now()) || err == nil && record.Request.Running(nodes)
 }

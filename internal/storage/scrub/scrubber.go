@@ -44,6 +44,8 @@ type Scrubber struct {
 	Shard   int
 	// Replace is asked for a new snapshot for as long as the shard needs one.
 	Replace func(context.Context) error
+	// Replacing reports whether such a snapshot is being made. It may be nil.
+	Replacing func(context.Context) bool
 	// AfterPass is called after each scheduled pass over the shard.
 	AfterPass func(context.Context)
 
@@ -119,6 +121,8 @@ func (s *Scrubber) work(ctx context.Context, shard int, d *duty) error {
 	c, now := s.Cluster, time.Now()
 	records, err := Read(ctx, c.Etcd, c.Name)
 	st := records.Shards[shard]
+	// That snapshot may be published after the pass has listed the bucket, so only a later pass can ask for another.
+	replacing := st.NeedsSnapshot && s.Replacing != nil && s.Replacing(ctx)
 	switch {
 	case err != nil:
 		return err
@@ -143,7 +147,7 @@ func (s *Scrubber) work(ctx context.Context, shard int, d *duty) error {
 	default:
 		return nil
 	}
-	if st.NeedsSnapshot && shard == s.Shard {
+	if st.NeedsSnapshot && shard == s.Shard && !replacing {
 		return s.Replace(ctx)
 	}
 	return nil
