@@ -31,7 +31,7 @@ func (c *Cluster) Endpoints() []string {
 }
 
 // StartRelay starts a program's relay as an agent does, and waits until it reaches the primary. A cluster has at most one.
-func (c *Cluster) StartRelay(program string) *Relay {
+func (c *Cluster) StartRelay(program string, flags ...string) *Relay {
 	c.T.Helper()
 	port := testenv.FreePorts(c.T, 2)
 	e := &fleet.Endpoint{PrimaryPort: port, ReaderPort: port + 1}
@@ -46,14 +46,14 @@ func (c *Cluster) StartRelay(program string) *Relay {
 	ctx, cancel := context.WithTimeout(context.Background(), Patience)
 	defer cancel()
 	must(c.T, fleet.Open(c.Client, fleet.Options{}).SetEndpoint(ctx, nil, c.Name, e))
-	return c.runRelay(program, port, "--host-id", "host", "--bind", "127.0.0.1", "--etcd", strings.Join(c.EtcdURLs, ","))
+	return c.runRelay(program, port, append(flags, "--host-id", "host", "--bind", "127.0.0.1", "--etcd", strings.Join(c.EtcdURLs, ","))...)
 }
 
 // StartSidecar starts a relay that knows only the nodes, and waits until it reaches the primary.
-func (c *Cluster) StartSidecar() *Relay {
+func (c *Cluster) StartSidecar(flags ...string) *Relay {
 	c.T.Helper()
 	port := testenv.FreePort(c.T)
-	flags := []string{"--nodes", strings.Join(c.Addrs(), ","), "--listen", local(port)}
+	flags = append(flags, "--nodes", strings.Join(c.Addrs(), ","), "--listen", local(port))
 	if c.TLS != nil {
 		flags = append(flags, "--node-ca", c.TLS.CAFile, "--tls-cert-file", c.TLS.CertFile, "--tls-key-file", c.TLS.KeyFile)
 	}

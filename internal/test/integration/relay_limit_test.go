@@ -15,8 +15,8 @@ import (
 func TestRelaysFollowMaxclients(t *testing.T) {
 	testenv.Exhaustive(t)
 	for name, start := range map[string]func(*cluster.Cluster) *cluster.Relay{
-		"relay":   func(c *cluster.Cluster) *cluster.Relay { return c.StartRelay(c.Program) },
-		"sidecar": (*cluster.Cluster).StartSidecar,
+		"relay":   func(c *cluster.Cluster) *cluster.Relay { return c.StartRelay(c.Program, "--maxclients", "0") },
+		"sidecar": func(c *cluster.Cluster) *cluster.Relay { return c.StartSidecar("--maxclients", "0") },
 	} {
 		t.Run(name, func(t *testing.T) {
 			const clients = endpoint.DefaultMaxClients + 50

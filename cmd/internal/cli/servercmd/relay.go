@@ -105,7 +105,7 @@ func (o *relayOptions) addFlags(set *pflag.FlagSet) {
 	set.StringVar(&o.address, "address", "", "address at which clients reach this host (default: --bind)")
 	set.StringVar(&o.bind, "bind", "", "address to listen on (default: all interfaces)")
 	set.StringVar(&o.floating, "floating-address", "", "floating IP address, or its DNS name, to listen on as well as --bind")
-	set.IntVar(&o.maxClients, "maxclients", 0, "maximum number of client connections per port (default: as many as the nodes admit)")
+	set.IntVar(&o.maxClients, "maxclients", endpoint.DefaultMaxClients, "maximum number of client connections per port; 0 takes as many as the nodes admit")
 	o.only.addFlags(set)
 	o.wrap.addFlags(set)
 	o.metrics.addFlags(set, "address for /metrics and /healthz")
