@@ -275,3 +275,27 @@ func TestScrubberKeepsItsScheduleAndRate(t *testing.T) {
 		}
 	})
 }
+
+func TestScrubberAwaitsTheSnapshotThatItHasRequested(t *testing.T) {
+	twoSites(t, func(t *testing.T, a, _ *site) {
+		a.oneSnapshot()
+		a.damage(onlyFile)
+		ctx, stop := context.WithTimeout(t.Context(), 2*time.Hour)
+		defer stop()
+		const attemptFailsAfter = 20 * time.Second
+		var requests []time.Time
+		s := &scrub.Scrubber{Schedule: scrub.Schedule{Interval: time.Minute, Rate: scrub.DefaultRate}, Cluster: a.Cluster}
+		s.AfterPass = func(context.Context) {}
+		s.Replacing = func(context.Context) bool { return requests != nil && time.Since(requests[0]) < attemptFailsAfter }
+		s.Replace = func(context.Context) error {
+			if requests = append(requests, time.Now()); len(requests) == 2 {
+				stop()
+			}
+			return nil
+		}
+		s.Run(ctx)
+		if len(requests) != 2 || requests[1].Sub(requests[0]) < attemptFailsAfter {
+			t.Fatalf("snapshots were requested at %v", requests)
+		}
+	})
+}
