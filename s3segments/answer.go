@@ -11,7 +11,7 @@ import (
 )
 
 // errForeign: something answered in the place of S3.
-var errForeign = errors.New("the response is not from S3: check for a proxy in between, or another service at the endpoint")
+var errForeign = errors.New("the response is not from the object store: check for a proxy in between, or another service at the endpoint")
 
 // answer turns the SDK's errors that answer the question into our own. Only what
 // S3 itself says to this very request counts: a status code may as well be that of
@@ -39,6 +39,9 @@ func answer(err error) error {
 // saidByS3 reports whether an error is an answer with a mark of S3: its header, or a
 // body as its errors have. Without a body, the SDK makes up a code from the status.
 func saidByS3(err error) bool {
+	if _, ok := errors.AsType[*serviceError](err); ok {
+		return true // the other backends have checked their own marks
+	}
 	r := response(err)
 	return r != nil && (r.Header.Get("X-Amz-Request-Id") != "" || strings.Contains(r.Header.Get("Content-Type"), "xml"))
 }
@@ -52,15 +55,17 @@ func response(err error) *http.Response {
 	return nil
 }
 
-// isBare404 reports the answer to a HEAD that does not say what is not there.
-func isBare404(err error) bool {
+func hasStatus(err error, status int) bool {
 	r := response(err)
-	return r != nil && r.StatusCode == http.StatusNotFound
+	return r != nil && r.StatusCode == status
 }
+
+// isBare404 reports the answer to a HEAD that does not say what is not there.
+func isBare404(err error) bool { return hasStatus(err, http.StatusNotFound) }
 
 // named says of an error answer that it is not one of S3, if so.
 func named(err error) error {
-	if r := response(err); r != nil && r.StatusCode/100 != 2 && !saidByS3(err) {
+	if r := response(err); r != nil && r.StatusCode/100 != 2 && !saidByS3(err) && !errors.Is(err, errForeign) {
 		return fmt.Errorf("%w (%s): %w", errForeign, r.Status, err)
 	}
 	return err

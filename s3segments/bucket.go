@@ -1,20 +1,15 @@
 package s3segments
 
 import (
-	"cmp"
 	"context"
 	"errors"
-	"net/http"
 	"slices"
 	"strings"
 	"time"
 
-	"github.com/aws/aws-sdk-go-v2/aws"
-	awsmiddleware "github.com/aws/aws-sdk-go-v2/aws/middleware"
-	"github.com/aws/aws-sdk-go-v2/service/s3"
-	"github.com/aws/aws-sdk-go-v2/service/s3/types"
 	"github.com/aws/smithy-go"
 	smithyhttp "github.com/aws/smithy-go/transport/http"
+
 	"github.com/redoubtdb/redoubt/internal/storage/bucketkeys"
 )
 
@@ -33,13 +28,11 @@ func (s *Store) ProbeClock(ctx context.Context) (now time.Time) {
 
 func (s *Store) readClock(now *time.Time) attemptFunc {
 	return func(ctx context.Context, _ *attempt) error {
-		out, err := s.cli.ListObjectsV2(ctx, &s3.ListObjectsV2Input{Bucket: &s.bucket, Prefix: &s.prefix, MaxKeys: aws.Int32(1)})
-		var refused *smithyhttp.ResponseError
-		if err == nil {
-			*now, _ = awsmiddleware.GetServerTime(out.ResultMetadata)
-		} else if errors.As(err, &refused) && refused.Response != nil {
-			*now, _ = http.ParseTime(refused.Response.Header.Get("Date"))
+		p, err := s.backend.list(ctx, listQuery{prefix: s.prefix, limit: 1})
+		if refused := response(err); refused != nil {
+			p.header = refused.Header
 		}
+		*now, _ = smithyhttp.ParseTime(p.header.Get("Date"))
 		return err
 	}
 }
@@ -48,14 +41,9 @@ func (s *Store) readClock(now *time.Time) attemptFunc {
 // A proxy in between may have replaced or removed it.
 func (s *Store) Server(ctx context.Context) (name string, err error) {
 	err = s.do(ctx, "ListObjectsV2", s.URL(""), 0, func(ctx context.Context, _ *attempt) error {
-		out, err := s.cli.ListObjectsV2(ctx, &s3.ListObjectsV2Input{Bucket: &s.bucket, Prefix: &s.prefix, MaxKeys: aws.Int32(1)})
-		if err != nil {
-			return err
-		}
-		if r, ok := awsmiddleware.GetRawResponse(out.ResultMetadata).(*smithyhttp.Response); ok {
-			name = r.Header.Get("Server")
-		}
-		return nil
+		p, err := s.backend.list(ctx, listQuery{prefix: s.prefix, limit: 1})
+		name = p.header.Get("Server")
+		return err
 	})
 	return name, err
 }
@@ -66,42 +54,30 @@ func (s *Store) Server(ctx context.Context) (name string, err error) {
 func (s *Store) HarmfulRules(ctx context.Context) (names []string, err error) {
 	ctx, cancel := context.WithTimeout(ctx, s.timeout)
 	defer cancel()
-	out, err := s.cli.GetBucketLifecycleConfiguration(ctx, &s3.GetBucketLifecycleConfigurationInput{Bucket: &s.bucket})
-	var api smithy.APIError
-	switch {
-	case errors.As(err, &api) && api.ErrorCode() == "NoSuchLifecycleConfiguration":
-		return nil, nil
-	case api != nil:
-		return nil, api
-	case err != nil:
-		return nil, err
-	}
-	for _, rule := range out.Rules {
-		if harms(rule) && (covers(rule, s.prefix+bucketkeys.Shards) || covers(rule, s.prefix+bucketkeys.Snapshots)) {
-			names = append(names, cmp.Or(aws.ToString(rule.ID), "(unnamed)"))
-		}
-	}
-	return names, nil
+	names, err = s.backend.harmfulRules(ctx, []string{s.prefix + bucketkeys.Shards, s.prefix + bucketkeys.Snapshots})
+	return names, brief(err)
 }
 
-func harms(rule types.LifecycleRule) bool {
-	expires := rule.Expiration != nil && (aws.ToInt32(rule.Expiration.Days) > 0 || rule.Expiration.Date != nil)
-	archives := slices.ContainsFunc(rule.Transitions, func(t types.Transition) bool {
-		return t.StorageClass == types.TransitionStorageClassGlacier || t.StorageClass == types.TransitionStorageClassDeepArchive
+// SingleZone names the setting by which the service keeps the bucket in one zone, or returns "". S3's API shows none.
+// It asks once, as HarmfulRules does.
+func (s *Store) SingleZone(ctx context.Context) (setting string, err error) {
+	ctx, cancel := context.WithTimeout(ctx, s.timeout)
+	defer cancel()
+	setting, err = s.backend.singleZone(ctx)
+	return setting, brief(err)
+}
+
+// brief returns only what the service has answered, if anything.
+func brief(err error) error {
+	if api, ok := errors.AsType[smithy.APIError](err); ok {
+		return api
+	}
+	return err
+}
+
+// reachesInto reports whether a key in one of the folders can begin with prefix.
+func reachesInto(prefix string, folders []string) bool {
+	return slices.ContainsFunc(folders, func(folder string) bool {
+		return strings.HasPrefix(folder, prefix) || strings.HasPrefix(prefix, folder)
 	})
-	return rule.Status == types.ExpirationStatusEnabled && (expires || archives)
-}
-
-// covers reports whether a rule applies to any object in a folder. Redoubt's have no tags.
-func covers(rule types.LifecycleRule, folder string) bool {
-	//lint:ignore SA1019 buckets still have rules of the older form
-	prefix := aws.ToString(rule.Prefix)
-	if f := rule.Filter; f != nil {
-		and := cmp.Or(f.And, &types.LifecycleRuleAndOperator{})
-		if f.Tag != nil || len(and.Tags) > 0 {
-			return false
-		}
-		prefix = cmp.Or(aws.ToString(f.Prefix), aws.ToString(and.Prefix), prefix)
-	}
-	return strings.HasPrefix(folder, prefix) || strings.HasPrefix(prefix, folder)
 }

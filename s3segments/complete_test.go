@@ -9,9 +9,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/aws/aws-sdk-go-v2/service/s3"
-	"github.com/aws/aws-sdk-go-v2/service/s3/types"
-
 	"github.com/redoubtdb/redoubt/internal/test/bubble"
 )
 
@@ -121,16 +118,7 @@ func TestCompletionGoesOnWithItsSigns(t *testing.T) {
 		cfg.AttemptTimeout, cfg.Attempts = time.Second, 1
 		cfg.Transport = &slowToComplete{RoundTripper: acceptsUploads{}, blanks: cfg.AttemptTimeout}
 		s := openStore(t, cfg)
-		up, err := s.cli.CreateMultipartUpload(t.Context(), &s3.CreateMultipartUploadInput{Bucket: &s.bucket, Key: s.key("k"), ChecksumAlgorithm: types.ChecksumAlgorithmCrc32})
-		if err != nil {
-			t.Fatal(err)
-		}
-		body := strings.NewReader("z")
-		parts, err := s.uploadParts(t.Context(), "k", up.UploadId, body, 1)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if err := s.complete(t.Context(), "k", up.UploadId, parts, body, 1, PutOptions{}, new(bool)); err != nil {
+		if err := s.putParts(t.Context(), "k", strings.NewReader("z"), 1, PutOptions{}); err != nil {
 			t.Error(err)
 		}
 	})

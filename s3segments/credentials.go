@@ -16,6 +16,8 @@ import (
 	awsconfig "github.com/aws/aws-sdk-go-v2/config"
 	"github.com/aws/smithy-go"
 	smithyhttp "github.com/aws/smithy-go/transport/http"
+
+	"github.com/redoubtdb/redoubt/internal/storage/cloudauth"
 )
 
 // CredentialsError says why there are no credentials to sign a request with, which was
@@ -33,7 +35,7 @@ func (e *CredentialsError) Error() string { return "no credentials: " + e.cause.
 func (e *CredentialsError) passes() bool {
 	var api smithy.APIError
 	var send *smithyhttp.RequestSendError
-	return errors.As(e.cause, &api) || errors.As(e.cause, &send) || response(e.cause) != nil
+	return errors.As(e.cause, &api) || errors.As(e.cause, &send) || response(e.cause) != nil || errors.Is(e.cause, cloudauth.ErrNoToken)
 }
 
 // renewAfter is how long credentials that S3 refuses are kept before their source is

@@ -1,6 +1,17 @@
 // Package s3segments stores the sealed part of a shard's log in S3. It provides an object store client with
 // retries, the segment format, sealing, reading, and the decisions of garbage collection.
 //
+// # Services
+//
+// A Store also works on Google Cloud Storage and Azure Blob Storage, and "S3" in this package stands for all three.
+// They differ only below the interface backend:
+//
+//	                 s3://               gs://                 azblob://
+//	put if absent    If-None-Match: *    ifGenerationMatch=0   If-None-Match: *
+//	large objects    multipart upload    resumable upload      block list
+//	checksum         CRC-32              CRC-32C               MD5
+//	late deletions   signature expires   ifGenerationMatch     If-Match
+//
 // # Objects
 //
 // Keys are relative to s3://<bucket>/<prefix>/<cluster>/.

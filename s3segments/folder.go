@@ -13,8 +13,7 @@ import (
 // What is there is laid out as a cluster's objects are, and none of them is the cluster's.
 func (s *Store) Folder(name string) *Store {
 	return &Store{
-		cli: s.cli, http: s.http, bucket: s.bucket, prefix: s.prefix + name + "/", cluster: s.cluster,
-		keys: s.keys, encryption: s.encryption, kmsKey: s.kmsKey,
+		backend: s.backend, root: s.root, http: s.http, bucket: s.bucket, prefix: s.prefix + name + "/", cluster: s.cluster, keys: s.keys, traffic: s.traffic,
 		beforeDelete: s.beforeDelete, attempts: s.attempts, timeout: s.timeout, backoff: s.backoff, log: s.log, metrics: s.metrics,
 	}
 }

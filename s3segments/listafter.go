@@ -4,9 +4,6 @@ import (
 	"context"
 	"fmt"
 	"strings"
-
-	"github.com/aws/aws-sdk-go-v2/aws"
-	"github.com/aws/aws-sdk-go-v2/service/s3"
 )
 
 // ListAfter is List for the keys that come after one, which need not exist. With ""
@@ -17,38 +14,29 @@ func (s *Store) ListAfter(ctx context.Context, prefix, after string, fn func(Obj
 
 // listAfter is ListAfter with so many keys on the first page; 0: as many as on the others.
 func (s *Store) listAfter(ctx context.Context, prefix, after string, firstPage int32, fn func(ObjectInfo) error) error {
-	in := s3.ListObjectsV2Input{Bucket: &s.bucket, Prefix: s.key(prefix)}
+	q := listQuery{prefix: s.prefix + prefix, limit: firstPage}
 	if after != "" {
-		in.StartAfter = s.key(after)
+		q.after = s.prefix + after
 	}
-	if firstPage > 0 {
-		in.MaxKeys = &firstPage
-	}
-	for ; ; in.MaxKeys = nil {
-		var page *s3.ListObjectsV2Output
+	for ; ; q.limit = 0 {
+		var p page
 		err := s.do(ctx, "ListObjectsV2", prefix, 0, func(ctx context.Context, _ *attempt) (err error) {
-			page, err = s.cli.ListObjectsV2(ctx, &in)
-			if err == nil { // any page of HTML reads as an empty listing
-				err = must("the bucket name", page.Name != nil)
-			}
+			p, err = s.backend.list(ctx, q)
 			return err
 		})
 		if err != nil {
 			return err
 		}
-		for _, o := range page.Contents {
-			info := ObjectInfo{
-				Key:  strings.TrimPrefix(aws.ToString(o.Key), s.prefix),
-				Size: aws.ToInt64(o.Size), ETag: aws.ToString(o.ETag), LastModified: aws.ToTime(o.LastModified),
-			}
-			if err := fn(info); err != nil {
+		for _, o := range p.objects {
+			o.Key = strings.TrimPrefix(o.Key, s.prefix)
+			if err := fn(o); err != nil {
 				return err
 			}
 		}
-		if !aws.ToBool(page.IsTruncated) {
+		if !p.more {
 			return nil
 		}
-		if in.ContinuationToken = page.NextContinuationToken; aws.ToString(in.ContinuationToken) == "" {
+		if q.token = p.next; q.token == "" {
 			return fmt.Errorf("ListObjectsV2 %s: %w: a truncated page has no continuation token", prefix, errBody)
 		}
 	}

@@ -5,15 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net/http"
 	"time"
 
-	"github.com/aws/aws-sdk-go-v2/aws"
-	"github.com/aws/aws-sdk-go-v2/service/s3"
-	"github.com/aws/aws-sdk-go-v2/service/s3/types"
-	"github.com/aws/smithy-go"
-	"github.com/aws/smithy-go/middleware"
-	smithyhttp "github.com/aws/smithy-go/transport/http"
 	"golang.org/x/sync/errgroup"
 )
 
@@ -50,9 +43,9 @@ func partSize(size int64) int64 {
 
 // putParts stores an object by multipart upload.
 func (s *Store) putParts(ctx context.Context, key string, f io.ReaderAt, size int64, o PutOptions) error {
-	unsure := false
+	u := &upload{store: s, name: key, key: s.prefix + key, file: f, size: size, options: o}
 	for try := 1; ; try++ {
-		err := s.upload(ctx, key, f, size, o, &unsure)
+		err := s.backend.putLarge(ctx, u)
 		if !errors.Is(err, errNoUpload) && !errors.Is(err, errConflict) || try == uploadTries {
 			return err
 		}
@@ -60,140 +53,65 @@ func (s *Store) putParts(ctx context.Context, key string, f io.ReaderAt, size in
 	}
 }
 
-// upload is one multipart upload. unsure is set when its completion may have
-// gone through without an answer.
-func (s *Store) upload(ctx context.Context, key string, f io.ReaderAt, size int64, o PutOptions, unsure *bool) (err error) {
-	var id *string
-	err = s.do(ctx, "CreateMultipartUpload", key, 0, func(ctx context.Context, _ *attempt) error {
-		out, err := s.cli.CreateMultipartUpload(ctx, &s3.CreateMultipartUploadInput{
-			Bucket: &s.bucket, Key: s.key(key), Metadata: o.Metadata,
-			ChecksumAlgorithm:    types.ChecksumAlgorithmCrc32,
-			ServerSideEncryption: s.encryption, SSEKMSKeyId: s.kmsKey,
-		})
-		if err != nil {
-			return err
-		}
-		id = out.UploadId
-		return must("an upload ID", id != nil)
-	})
-	if err != nil {
-		return err
-	}
-	defer func() {
-		if err != nil && !errors.Is(err, errNoUpload) {
-			s.abort(ctx, key, id)
-		}
-	}()
-	parts, err := s.uploadParts(ctx, key, id, f, size)
-	if err != nil {
-		return err
-	}
-	return s.complete(ctx, key, id, parts, f, size, o, unsure)
+// upload is a large object on its way. Its methods retry a backend's requests, under S3's names for them.
+type upload struct {
+	store     *Store
+	name, key string // without and with the Store's prefix
+	file      io.ReaderAt
+	size      int64
+	options   PutOptions
+	unsure    bool // a completion may have gone through without an answer
 }
 
-// complete makes an object of an upload's parts.
-func (s *Store) complete(ctx context.Context, key string, id *string, parts []types.CompletedPart, f io.ReaderAt, size int64, o PutOptions, unsure *bool) error {
-	return s.do(ctx, "CompleteMultipartUpload", key, 0, func(ctx context.Context, a *attempt) error {
-		a.allow(s.timeout + min(transferTime(size), completeTime))
-		out, err := s.cli.CompleteMultipartUpload(ctx, &s3.CompleteMultipartUploadInput{
-			Bucket: &s.bucket, Key: s.key(key), UploadId: id, IfNoneMatch: o.ifNoneMatch(),
-			MultipartUpload: &types.CompletedMultipartUpload{Parts: parts},
-		}, a.whileAnswered(completeSign))
-		if err == nil {
-			err = must("an ETag", out.ETag != nil)
-		}
-		err = o.answer(err)
-		if *unsure && (errors.Is(err, ErrExists) || errors.Is(err, errNoUpload)) {
-			if oerr := s.ours(ctx, a, key, f, size); !errors.Is(oerr, ErrExists) {
+func (u *upload) parts() int { return int((u.size-1)/partSize(u.size)) + 1 }
+
+func (u *upload) payload(offset, size int64) (payload, error) {
+	p, err := newPayload(u.store.backend.newHash(), u.file, offset, size)
+	if err != nil {
+		return p, fmt.Errorf("UploadPart %s: read from byte %d: %w", u.name, offset, err)
+	}
+	return p, nil
+}
+
+func (u *upload) begin(ctx context.Context, send func(context.Context) error) error {
+	return u.store.do(ctx, "CreateMultipartUpload", u.name, 0, func(ctx context.Context, _ *attempt) error { return send(ctx) })
+}
+
+func (u *upload) part(ctx context.Context, size int64, send func(context.Context) error) error {
+	return u.store.do(ctx, "UploadPart", u.name, size, func(ctx context.Context, _ *attempt) error { return send(ctx) })
+}
+
+// eachPart sends the parts, several at a time.
+func (u *upload) eachPart(ctx context.Context, send func(ctx context.Context, i int, part payload) error) error {
+	step := partSize(u.size)
+	g, ctx := errgroup.WithContext(ctx)
+	g.SetLimit(partsInFlight)
+	for i := range u.parts() {
+		g.Go(func() error {
+			offset := int64(i) * step
+			p, err := u.payload(offset, min(step, u.size-offset))
+			if err != nil {
+				return err
+			}
+			return u.part(ctx, p.size(), func(ctx context.Context) error { return send(ctx, i, p) })
+		})
+	}
+	return g.Wait()
+}
+
+// complete sends the request that creates the object, with size bytes of it.
+func (u *upload) complete(ctx context.Context, size int64, send attemptFunc) error {
+	s := u.store
+	return s.do(ctx, "CompleteMultipartUpload", u.name, size, func(ctx context.Context, a *attempt) error {
+		a.allow(s.timeout + min(transferTime(u.size), completeTime))
+		err := send(ctx, a)
+		if u.unsure && (errors.Is(err, ErrExists) || errors.Is(err, errNoUpload)) {
+			if oerr := s.ours(ctx, a, u.name, u.file, u.size); !errors.Is(oerr, ErrExists) {
 				return oerr
 			}
 			return err
 		}
-		if isConflict(err) {
-			return fmt.Errorf("%w: %w", errConflict, err)
-		}
-		*unsure = *unsure || (err != nil && !errors.Is(err, errNoUpload))
+		u.unsure = u.unsure || err != nil && !errors.Is(err, errNoUpload) && !errors.Is(err, errConflict)
 		return err
 	})
-}
-
-// isConflict reports the answer to a completion that another request at the key came
-// between. The upload is void then.
-func isConflict(err error) bool {
-	var api smithy.APIError
-	r := response(err)
-	return errors.As(err, &api) && api.ErrorCode() == "ConditionalRequestConflict" ||
-		r != nil && r.StatusCode == http.StatusConflict && saidByS3(err)
-}
-
-// whileAnswered lets an attempt go on as long as the next bytes of its answer come in time.
-func (a *attempt) whileAnswered(d time.Duration) func(*s3.Options) {
-	return func(o *s3.Options) {
-		o.APIOptions = append(o.APIOptions, func(stack *middleware.Stack) error {
-			return stack.Deserialize.Add(middleware.DeserializeMiddlewareFunc("WhileAnswered",
-				func(ctx context.Context, in middleware.DeserializeInput, next middleware.DeserializeHandler) (middleware.DeserializeOutput, middleware.Metadata, error) {
-					out, md, err := next.HandleDeserialize(ctx, in)
-					if r, ok := out.RawResponse.(*smithyhttp.Response); ok && err == nil {
-						a.allow(d)
-						r.Body = answering{r.Body, func() { a.allow(d) }}
-					}
-					return out, md, err
-				}), middleware.After)
-		})
-	}
-}
-
-// answering is a body that tells when bytes of it have come.
-type answering struct {
-	io.ReadCloser
-	came func()
-}
-
-func (b answering) Read(p []byte) (int, error) {
-	n, err := b.ReadCloser.Read(p)
-	if n > 0 {
-		b.came()
-	}
-	return n, err
-}
-
-// uploadParts sends the parts, several at a time.
-func (s *Store) uploadParts(ctx context.Context, key string, id *string, f io.ReaderAt, size int64) ([]types.CompletedPart, error) {
-	step := partSize(size)
-	parts := make([]types.CompletedPart, (size+step-1)/step)
-	g, ctx := errgroup.WithContext(ctx)
-	g.SetLimit(partsInFlight)
-	for i := range parts {
-		g.Go(func() error {
-			offset := int64(i) * step
-			section := func() *io.SectionReader { return io.NewSectionReader(f, offset, min(step, size-offset)) }
-			sum, err := crc32Of(section())
-			if err != nil {
-				return fmt.Errorf("UploadPart %s: read part %d: %w", key, i+1, err)
-			}
-			return s.do(ctx, "UploadPart", key, section().Size(), func(ctx context.Context, _ *attempt) error {
-				out, err := s.cli.UploadPart(ctx, &s3.UploadPartInput{
-					Bucket: &s.bucket, Key: s.key(key), UploadId: id, PartNumber: aws.Int32(int32(i + 1)),
-					Body: section(), ContentLength: aws.Int64(section().Size()), ChecksumCRC32: &sum,
-				})
-				if err != nil {
-					return answer(err)
-				}
-				parts[i] = types.CompletedPart{PartNumber: aws.Int32(int32(i + 1)), ETag: out.ETag, ChecksumCRC32: &sum}
-				return must("an ETag", out.ETag != nil)
-			})
-		})
-	}
-	return parts, g.Wait()
-}
-
-// abort gives an upload up, so that its parts cost nothing. The bucket's rule
-// for incomplete uploads is for those that this does not reach.
-func (s *Store) abort(ctx context.Context, key string, id *string) {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), abortTime)
-	defer cancel()
-	_, err := s.cli.AbortMultipartUpload(ctx, &s3.AbortMultipartUploadInput{Bucket: &s.bucket, Key: s.key(key), UploadId: id})
-	if err != nil && answer(err) != errNoUpload {
-		s.log.Warn("cannot abort a multipart upload", "object", key, "upload", aws.ToString(id), "err", err)
-	}
 }

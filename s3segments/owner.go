@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"strconv"
 	"strings"
 	"time"
@@ -184,12 +183,12 @@ func (s *Shard) CheckConditions(ctx context.Context, o Owner) error {
 		return nil
 	}
 	key, body := ownerKey(s.n, o.Generation), o.Encode()
-	sum, err := crc32Of(bytes.NewReader(body))
+	p, err := newPayload(s.store.backend.newHash(), bytes.NewReader(body), 0, int64(len(body)))
 	if err != nil {
 		return err
 	}
 	err = s.store.do(ctx, "PutObject", key, int64(len(body)), func(ctx context.Context, _ *attempt) error {
-		return s.store.put(ctx, key, io.NewSectionReader(bytes.NewReader(body), 0, int64(len(body))), sum, s.ownerOptions(o))
+		return s.store.backend.put(ctx, s.store.prefix+key, p, s.ownerOptions(o))
 	})
 	if errors.Is(err, ErrExists) {
 		s.store.conditions.Store(true)

@@ -44,8 +44,9 @@ var errNoAnswer = errors.New("request timed out")
 
 // attempt is one try of an operation, under its own time limit.
 type attempt struct {
-	timer  *time.Timer
-	cancel context.CancelCauseFunc
+	timer    *time.Timer
+	cancel   context.CancelCauseFunc
+	received int64 // bytes of objects
 }
 
 func newAttempt(ctx context.Context, limit time.Duration) (context.Context, *attempt) {
@@ -101,6 +102,7 @@ func (s *Store) retry(ctx context.Context, r request) (failed bool, _ error) {
 		err := r.try(actx, a)
 		timedOut := context.Cause(actx) == errNoAnswer
 		a.end()
+		s.countBytes(r, a, err)
 		if sdk, ok := err.(*smithy.OperationError); ok {
 			err = sdk.Err // the operation is named below
 		}
@@ -152,6 +154,7 @@ func (s *Store) retry(ctx context.Context, r request) (failed bool, _ error) {
 		}
 	}
 }
+
 
 // isAnswer reports an error that is the answer to the request: S3 is there, and
 // asking again gives the same.

@@ -1,24 +1,17 @@
 package s3segments
 
 import (
+	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"log/slog"
 	"net"
 	"net/http"
-	"net/url"
 	"strings"
 	"sync/atomic"
 	"time"
 
-	"github.com/aws/aws-sdk-go-v2/aws"
-	awsconfig "github.com/aws/aws-sdk-go-v2/config"
-	"github.com/aws/aws-sdk-go-v2/credentials"
-	"github.com/aws/aws-sdk-go-v2/service/s3"
-	"github.com/aws/aws-sdk-go-v2/service/s3/types"
-	"github.com/aws/smithy-go"
-	"github.com/aws/smithy-go/logging"
+	"github.com/redoubtdb/redoubt/internal/storage/storeurl"
 )
 
 const (
@@ -36,32 +29,36 @@ const (
 
 // Config says where a cluster's objects are and how to reach them.
 type Config struct {
-	// URL is s3://<bucket>/<prefix>; the prefix may be empty.
+	// URL is s3://<bucket>/<prefix>, gs://<bucket>/<prefix> or azblob://<account>/<container>/<prefix>. The prefix may be empty.
 	URL string
 	// Cluster is the cluster's name; its objects are under <prefix>/<cluster>/.
 	Cluster string
-	// Endpoint is the URL of an S3-compatible service. Empty: AWS.
+	// Endpoint is the URL of the service, or on Azure of the account. Empty: the cloud's public one.
 	Endpoint string
 	// Region is the bucket's region. Empty: as the SDK's default configuration
-	// says, or us-east-1 with an Endpoint.
+	// says, or us-east-1 with an Endpoint. Only S3 needs it.
 	Region string
-	// PathStyle puts the bucket into the path instead of the host name.
+	// PathStyle puts the bucket, or on Azure the account, into the path instead of the host name.
 	PathStyle bool
 	// Encryption is what S3 is asked to encrypt objects with: AES256, aws:kms or aws:kms:dsse.
 	// Empty: as the bucket says.
 	Encryption string
 	// KMSKey is the id or ARN of the key for aws:kms. Empty: the account's.
 	KMSKey string
-	// AccessKey and SecretKey are credentials of the embedded endpoint. Empty:
-	// the SDK's default chain.
+	// AccessKey and SecretKey take precedence over the environment's credentials. Azure and Google use only
+	// SecretKey: the account's key, or a service account's key in JSON.
 	AccessKey, SecretKey string
 	// Profile names a profile in AWS's shared files, which then takes precedence over credentials in the environment.
 	Profile string
+	// KeyFile has a key for Google or Azure, which takes precedence over credentials in the environment.
+	KeyFile string
+	// Anonymous sends no credentials.
+	Anonymous bool
 
-	// BeforeDelete is asked before each request that deletes objects, once it is
-	// signed and before it is sent: services refuse requests that are dated much more
-	// than 15 minutes before, so that one that is held up from then on has no effect
-	// for long. Its error ends the deletion. Nil: all may go out.
+	// BeforeDelete is asked in each attempt to delete objects, and its error ends the deletion. Nil: all may go out.
+	// A request may be delayed after that, so its effect is limited first:
+	//   - For S3, it is signed. Services refuse requests that are dated much more than 15 minutes before.
+	//   - For Google and Azure, whose tokens last for hours, it names the version that the object has by then.
 	BeforeDelete func(context.Context) error
 
 	// Attempts is how often a request is tried before its error is returned.
@@ -93,20 +90,19 @@ type noObserver struct{}
 func (noObserver) Request(string, time.Duration, error) {}
 func (noObserver) Sealed(uint64, int64, time.Duration)  {}
 
-// Store is one cluster's objects in S3. Keys are relative to the cluster's
+// Store is one cluster's objects in a bucket. Keys are relative to the cluster's
 // prefix. Every method retries what may pass, with backoff and jitter, up to
 // Config.Attempts times. It is safe for concurrent use.
 type Store struct {
-	cli     *s3.Client
+	backend backend
+	root    string // the bucket's URL
 	http    *http.Client
 	bucket  string
 	prefix  string // ends with a slash, or is empty
 	cluster string
 
-	keys *keychain // nil: Config has them
+	keys *keychain // nil unless S3's credentials come from the environment
 
-	encryption types.ServerSideEncryption
-	kmsKey     *string
 	conditions atomic.Bool // the service was seen to do conditional writes
 
 	beforeDelete func(context.Context) error
@@ -116,6 +112,7 @@ type Store struct {
 	backoff  retryDelay
 	log      *slog.Logger
 	metrics  Observer
+	traffic  *traffic
 	outage   outage
 	suspects suspects
 }
@@ -124,31 +121,24 @@ type Store struct {
 // S3 is away; Check makes one. Errors: ErrConfig, and those of the SDK's
 // default configuration.
 func OpenStore(ctx context.Context, c Config) (*Store, error) {
-	bucket, prefix, err := parseURL(c.URL)
-	if err != nil {
+	location, prefix, err := parseURL(c.URL)
+	if err = cmp.Or(err, c.CheckOptions()); err != nil {
 		return nil, err
 	}
 	if c.Cluster != "" {
 		prefix += c.Cluster + "/"
 	}
-	files := filesState() // before they are read
-	cfg, err := loadConfig(ctx, c)
-	if err != nil {
-		return nil, err
-	}
 	s := &Store{
-		bucket:       bucket,
+		root:         location.Root(),
+		bucket:       location.Bucket,
 		prefix:       prefix,
 		cluster:      c.Cluster,
-		encryption:   types.ServerSideEncryption(c.Encryption),
 		beforeDelete: c.BeforeDelete,
 		attempts:     c.Attempts,
 		timeout:      c.AttemptTimeout,
 		log:          c.Logger,
 		metrics:      c.Metrics,
-	}
-	if c.KMSKey != "" {
-		s.kmsKey = &c.KMSKey
+		traffic:      new(traffic),
 	}
 	if s.attempts <= 0 {
 		s.attempts = DefaultAttempts
@@ -167,60 +157,27 @@ func OpenStore(ctx context.Context, c Config) (*Store, error) {
 		// A redirect is for the signer to follow, not for the HTTP client.
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 	}
-	if c.AccessKey == "" {
-		s.keys = &keychain{chain: cfg.Credentials, made: time.Now(), files: files, make: func(ctx context.Context) (aws.CredentialsProvider, error) {
-			cfg, err := loadConfig(ctx, c)
-			return cfg.Credentials, err
-		}}
-		cfg.Credentials = s.keys
-	}
-	s.cli = s3.NewFromConfig(cfg, func(o *s3.Options) {
-		if c.Endpoint != "" {
-			o.BaseEndpoint = aws.String(c.Endpoint)
+	switch location.Service {
+	case storeurl.Google:
+		s.backend = newGoogleBackend(c, location, s.http)
+	case storeurl.Azure:
+		s.backend = newAzureBackend(c, location, s.http)
+	default:
+		b, err := newS3Backend(ctx, c, location.Bucket, s.http)
+		if err != nil {
+			return nil, err
 		}
-		o.UsePathStyle = c.PathStyle
-		o.Retryer = aws.NopRetryer{} // the Store retries: it has to know of each attempt
-		o.HTTPClient = s.http
-		o.Logger = logging.Nop{}
-		o.DisableLogOutputChecksumValidationSkipped = true
-	})
+		s.backend, s.keys = b, b.keys
+	}
 	return s, nil
 }
 
-// parseURL splits s3://bucket/prefix; prefix comes with a trailing slash.
-func parseURL(raw string) (bucket, prefix string, err error) {
-	u, err := url.Parse(raw)
-	if err != nil || u.Scheme != "s3" || u.Host == "" || u.RawQuery != "" || u.Fragment != "" || u.User != nil {
-		return "", "", fmt.Errorf("%w: %q is not of the form s3://bucket/prefix", ErrConfig, raw)
+// parseURL also returns the prefix, with a trailing slash.
+func parseURL(raw string) (l storeurl.Location, prefix string, err error) {
+	if l, err = storeurl.Parse(raw); err != nil {
+		return l, "", fmt.Errorf("%w: %w", ErrConfig, err)
 	}
-	if prefix = strings.Trim(u.Path, "/"); prefix != "" {
-		prefix += "/"
-	}
-	return u.Host, prefix, nil
-}
-
-func loadConfig(ctx context.Context, c Config) (aws.Config, error) {
-	var opts []func(*awsconfig.LoadOptions) error
-	if c.Region != "" {
-		opts = append(opts, awsconfig.WithRegion(c.Region))
-	}
-	if c.Profile != "" {
-		opts = append(opts, awsconfig.WithSharedConfigProfile(c.Profile))
-	}
-	if c.AccessKey != "" {
-		opts = append(opts, awsconfig.WithCredentialsProvider(credentials.NewStaticCredentialsProvider(c.AccessKey, c.SecretKey, "")))
-	}
-	cfg, err := awsconfig.LoadDefaultConfig(ctx, opts...)
-	if err != nil {
-		return cfg, fmt.Errorf("load AWS configuration: %w", err)
-	}
-	if cfg.Region == "" && c.Endpoint != "" {
-		cfg.Region = "us-east-1"
-	}
-	if cfg.Region == "" {
-		return cfg, fmt.Errorf("%w: no region given, and none in the environment or the AWS configuration", ErrConfig)
-	}
-	return cfg, nil
+	return l, strings.TrimPrefix(l.Path+"/", "/"), nil
 }
 
 func transport(c Config) http.RoundTripper {
@@ -239,29 +196,22 @@ func transport(c Config) http.RoundTripper {
 // Close lets go of idle connections. Calls under way go on.
 func (s *Store) Close() { s.http.CloseIdleConnections() }
 
-// Check asks S3 whether the bucket is there and may be used.
+// Check asks the service whether the bucket is there and may be used.
 func (s *Store) Check(ctx context.Context) error {
 	return s.do(ctx, "HeadBucket", s.bucket, 0, func(ctx context.Context, _ *attempt) error {
-		_, err := s.cli.HeadBucket(ctx, &s3.HeadBucketInput{Bucket: &s.bucket})
-		if isBare404(err) {
-			_, err = s.cli.ListObjectsV2(ctx, &s3.ListObjectsV2Input{Bucket: &s.bucket, MaxKeys: aws.Int32(1)})
-		}
-		var api smithy.APIError
-		if errors.As(err, &api) && api.ErrorCode() == "NoSuchBucket" {
+		err := s.backend.check(ctx)
+		if hasCode(err, "NoSuchBucket") {
 			return fmt.Errorf("bucket does not exist: %w", err)
 		}
 		return err
 	})
 }
 
-// key is the full key of an object.
-func (s *Store) key(relative string) *string { return aws.String(s.prefix + relative) }
-
 // Cluster returns the name of the cluster.
 func (s *Store) Cluster() string { return s.cluster }
 
-// URL names an object as the aws command does, s3://bucket/key.
-func (s *Store) URL(key string) string { return "s3://" + s.bucket + "/" + s.prefix + key }
+// URL names an object in the form of Config.URL, such as s3://bucket/key.
+func (s *Store) URL(key string) string { return s.root + s.prefix + key }
 
 // transferTime is how long n bytes may take.
 func transferTime(n int64) time.Duration {

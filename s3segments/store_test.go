@@ -27,8 +27,8 @@ func TestParseURL(t *testing.T) {
 		{"b/p", "", ""},
 		{"", "", ""},
 	} {
-		bucket, prefix, err := parseURL(tt.url)
-		if bucket != tt.bucket || prefix != tt.prefix || (err != nil) != (tt.bucket == "") || (err != nil && !errors.Is(err, ErrConfig)) {
+		l, prefix, err := parseURL(tt.url)
+		if bucket := l.Bucket; bucket != tt.bucket || prefix != tt.prefix || (err != nil) != (tt.bucket == "") || (err != nil && !errors.Is(err, ErrConfig)) {
 			t.Errorf("%q: %q, %q, %v", tt.url, bucket, prefix, err)
 		}
 	}
@@ -204,12 +204,12 @@ func TestForgottenUploadBeginsAgain(t *testing.T) {
 	f.hook = func(op, _ string) {
 		if op == "CompleteMultipartUpload" && !forgot {
 			forgot = true
-			uploads, err := s.cli.ListMultipartUploads(context.Background(), listUploads(s))
+			uploads, err := s.backend.(*s3Backend).cli.ListMultipartUploads(context.Background(), listUploads(s))
 			if err != nil || len(uploads.Uploads) != 1 {
 				t.Errorf("uploads: %+v, %v", uploads, err)
 				return
 			}
-			s.abort(context.Background(), "k", uploads.Uploads[0].UploadId)
+			s.backend.(*s3Backend).abort(context.Background(), &upload{store: s, key: s.prefix + "k"}, uploads.Uploads[0].UploadId)
 		}
 	}
 	body := bytes.Repeat([]byte("y"), multipartFrom+1)

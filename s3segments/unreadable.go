@@ -10,8 +10,6 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/aws/aws-sdk-go-v2/aws"
-	"github.com/aws/aws-sdk-go-v2/service/s3"
 	"github.com/aws/smithy-go"
 
 	"github.com/redoubtdb/redoubt/internal/base/backoff"
@@ -35,7 +33,10 @@ const (
 )
 
 // objectRead identifies a request for an object or a part of it.
-type objectRead struct{ op, key, byteRange string }
+type objectRead struct {
+	op, key string
+	part    byteRange
+}
 
 // suspects are the reads whose last result was ErrUnreadable.
 type suspects struct {
@@ -133,16 +134,13 @@ func (s *Store) findWitness(ctx context.Context, r objectRead) string {
 	for _, prefix := range []string{bucketkeys.Shards, ""} {
 		var others []ObjectInfo
 		listed := s.probe(ctx, "ListObjectsV2", prefix, func(ctx context.Context, _ *attempt) error {
-			page, err := s.cli.ListObjectsV2(ctx, &s3.ListObjectsV2Input{Bucket: &s.bucket, Prefix: s.key(prefix), MaxKeys: aws.Int32(witnessesListed)})
-			if err != nil {
-				return err
-			}
-			for _, o := range page.Contents {
-				if key := strings.TrimPrefix(aws.ToString(o.Key), s.prefix); key != r.key && aws.ToInt64(o.Size) > 0 {
-					others = append(others, ObjectInfo{Key: key, Size: *o.Size})
+			p, err := s.backend.list(ctx, listQuery{prefix: s.prefix + prefix, limit: witnessesListed})
+			for _, o := range p.objects {
+				if o.Key = strings.TrimPrefix(o.Key, s.prefix); o.Key != r.key && o.Size > 0 {
+					others = append(others, o)
 				}
 			}
-			return nil
+			return err
 		})
 		slices.SortStableFunc(others, func(a, b ObjectInfo) int { return cmp.Compare(a.Size, b.Size) })
 		for _, o := range others[:min(len(others), witnessesTried)] {
@@ -159,21 +157,18 @@ func (s *Store) findWitness(ctx context.Context, r objectRead) string {
 
 // delivers reports whether an operation works on an object. If so, the store has no outage.
 func (s *Store) delivers(ctx context.Context, op, key string) bool {
-	ok := s.probe(ctx, op, key, func(ctx context.Context, _ *attempt) error {
+	ok := s.probe(ctx, op, key, func(ctx context.Context, a *attempt) error {
 		if op == opHead {
-			out, err := s.cli.HeadObject(ctx, &s3.HeadObjectInput{Bucket: &s.bucket, Key: s.key(key)})
-			if err != nil {
-				return err
-			}
-			return must("an ETag", out.ETag != nil)
+			_, err := s.backend.head(ctx, s.prefix+key)
+			return err
 		}
-		out, err := s.cli.GetObject(ctx, &s3.GetObjectInput{Bucket: &s.bucket, Key: s.key(key), Range: aws.String("bytes=0-1023")})
+		d, err := s.open(ctx, a, key, byteRange{0, 1024})
 		if err != nil {
-			return answer(err)
+			return err
 		}
-		defer out.Body.Close() // only read from
-		_, err = readBody(out.Body, out.ContentLength, nil)
-		return cmp.Or(err, must("an ETag", out.ETag != nil))
+		defer d.body.Close() // only read from
+		_, err = readBody(d.body, d.length, nil)
+		return err
 	})
 	if ok {
 		s.outageEnds()

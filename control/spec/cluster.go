@@ -2,11 +2,12 @@ package spec
 
 import (
 	"fmt"
-	"net/url"
 	"regexp"
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/redoubtdb/redoubt/internal/storage/storeurl"
 )
 
 // Bounds of a cluster.
@@ -135,9 +136,9 @@ func (c *Cluster) validateSource(p *Problems) {
 		p.add("snapshot_uris", "must have at most %d entries, not %d", maxURIs, len(c.SnapshotURIs))
 	}
 	for i, uri := range c.SnapshotURIs {
-		u, err := url.Parse(uri)
-		if err != nil || u.Scheme != "s3" || u.Host == "" || !strings.HasSuffix(strings.TrimSuffix(u.Path, ".gz"), ".rdb") || u.RawQuery != "" {
-			p.add(fmt.Sprintf("snapshot_uris[%d]", i), "must be an RDB file such as s3://bucket/folder/dump.rdb, not %q", uri)
+		file, err := storeurl.Parse(uri)
+		if err != nil || !strings.HasSuffix(strings.TrimSuffix(file.Path, ".gz"), ".rdb") || strings.HasSuffix(uri, "/") {
+			p.add(fmt.Sprintf("snapshot_uris[%d]", i), "must be an RDB file such as s3://bucket/folder/dump.rdb, gs://bucket/dump.rdb or azblob://account/container/dump.rdb, not %q", uri)
 		}
 	}
 }

@@ -49,7 +49,7 @@ func outOfDate(err error) *x509.Certificate {
 // ReadAnonymously returns the store's time, or zero, whatever the local clock shows. It checks the store's certificate
 // in all but its dates, and therefore sends no credentials. The refusal has the time.
 func ReadAnonymously(ctx context.Context, cfg s3segments.Config, trust *tls.Config) time.Time {
-	cfg.AccessKey, cfg.SecretKey, cfg.Attempts, cfg.Transport = "unused", "unused", 1, anonymous{trust}
+	cfg.Anonymous, cfg.Attempts, cfg.Transport = true, 1, anonymous{trust}
 	store, err := s3segments.OpenStore(ctx, cfg)
 	if err != nil {
 		return time.Time{}

@@ -1,0 +1,81 @@
+package cloudauth
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"golang.org/x/oauth2"
+	"golang.org/x/oauth2/google"
+)
+
+// googleScope leaves the limits to IAM roles.
+const googleScope = "https://www.googleapis.com/auth/cloud-platform"
+
+// Google returns the first of: the given key, a key in the environment, and the application default credentials.
+// The library's own search would remember for good that the metadata service did not answer once.
+func Google(given Given) (Credential, error) {
+	inline := strings.TrimSpace(os.Getenv(GoogleKeyVariable))
+	switch {
+	case given.Key != "":
+		return googleKey(givenKey, []byte(given.Key))
+	case given.File == "" && strings.HasPrefix(inline, "{"):
+		return googleKey(GoogleKeyVariable, []byte(inline))
+	}
+	if file := cmp.Or(given.File, os.Getenv(GoogleFileVariable), gcloudLogin()); file != "" {
+		text, err := os.ReadFile(file)
+		if err != nil {
+			return nil, err
+		}
+		return googleKey(file, text)
+	}
+	return machineIdentity("the machine's service account, because "+GoogleFileVariable+" is not set",
+		"http://"+cmp.Or(os.Getenv("GCE_METADATA_HOST"), metadataHost)+"/computeMetadata/v1/instance/service-accounts/default/token",
+		http.Header{"Metadata-Flavor": {"Google"}}), nil
+}
+
+// gcloudLogin returns the file of `gcloud auth application-default login`, if it exists.
+func gcloudLogin() string {
+	home, noHome := os.UserHomeDir()
+	file := filepath.Join(home, ".config", "gcloud", "application_default_credentials.json")
+	if _, err := os.Stat(file); err != nil || noHome != nil {
+		return ""
+	}
+	return file
+}
+
+type googleFile struct {
+	Type       google.CredentialsType `json:"type"`
+	KeyID      string                 `json:"private_key_id"`
+	PrivateKey string                 `json:"private_key"`
+}
+
+func googleKey(source string, text []byte) (Credential, error) {
+	var f googleFile
+	if json.Unmarshal(text, &f) != nil || f.Type == "" {
+		return nil, fmt.Errorf("%s does not hold Google credentials in JSON", source)
+	}
+	return sharedBearer(source, func(ctx context.Context) (*oauth2.Token, error) {
+		c, err := google.CredentialsFromJSONWithType(ctx, text, f.Type, googleScope)
+		if err != nil {
+			return nil, err
+		}
+		return c.TokenSource.Token()
+	}, string(text)), nil
+}
+
+// GoogleKeyID returns the ID of a service account's key. It refuses other kinds of credentials, which depend on one
+// machine's files and programs. Its errors quote nothing.
+func GoogleKeyID(text string) (string, error) {
+	var f googleFile
+	if json.Unmarshal([]byte(text), &f) != nil || f.Type != google.ServiceAccount || f.KeyID == "" || f.PrivateKey == "" {
+		return "", errors.New("it is not the JSON key of a Google service account")
+	}
+	return f.KeyID, nil
+}
