@@ -1,7 +1,6 @@
 package s3segments
 
 import (
-	"cmp"
 	"fmt"
 	"strings"
 
@@ -28,14 +27,12 @@ func (c Config) CheckOptions() error {
 // At returns the Config for another URL. It keeps the endpoint and the credentials only where they apply: on the same
 // service, and on Azure for the same account.
 func (c Config) At(other string) Config {
-	from, _ := storeurl.Parse(c.URL)
-	to, _ := storeurl.Parse(other) // OpenStore reports it
-	c.URL = other
-	if cmp.Or(from.Service, storeurl.S3) == to.Service && from.Account == to.Account {
+	own := c.URL
+	if c.URL = other; storeurl.SameAccount(own, other) {
 		return c
 	}
 	c.AccessKey, c.SecretKey, c.Profile, c.KeyFile, c.Encryption, c.KMSKey = "", "", "", "", "", ""
-	if from.Service != to.Service || !c.PathStyle {
+	if storeurl.ServiceOf(own) != storeurl.ServiceOf(other) || !c.PathStyle {
 		c.Endpoint, c.PathStyle, c.DialTLS = "", false, nil
 	}
 	return c

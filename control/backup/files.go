@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"net/url"
 	"path"
 	"strings"
 
@@ -13,6 +12,7 @@ import (
 	smithyhttp "github.com/aws/smithy-go/transport/http"
 
 	"github.com/redoubtdb/redoubt/control/reconcile"
+	"github.com/redoubtdb/redoubt/internal/storage/storeurl"
 	"github.com/redoubtdb/redoubt/s3segments"
 )
 
@@ -25,14 +25,15 @@ type fileError struct {
 func (e *fileError) Error() string        { return e.text }
 func (e *fileError) Is(target error) bool { return target == reconcile.ErrPermanent }
 
-// withFile calls use for the object s3://bucket/path. The bucket is reached as the clusters' own is.
+// withFile calls use for an object. A bucket on the same service is reached as the clusters' own is.
 func (w *Worker) withFile(ctx context.Context, uri string, use func(store *s3segments.Store, key string) error) error {
-	u, err := url.Parse(uri)
-	if err != nil || u.Scheme != "s3" || u.Host == "" || u.Path == "" {
+	file, err := storeurl.Parse(uri)
+	if err != nil || file.Path == "" {
 		return &fileError{text: fmt.Sprintf("%q is not of the form s3://bucket/file.rdb", uri)}
 	}
-	cfg := w.cfg.Store
-	cfg.Cluster, cfg.URL = "", "s3://"+u.Host+path.Dir(u.Path)
+	folder, name := path.Split(path.Clean(file.Path))
+	cfg := w.cfg.Store.At(file.Root() + folder)
+	cfg.Cluster = ""
 	store, err := s3segments.OpenStore(ctx, cfg)
 	if errors.Is(err, s3segments.ErrConfig) {
 		return &fileError{text: fmt.Sprintf("%s: %v", uri, err)}
@@ -41,7 +42,7 @@ func (w *Worker) withFile(ctx context.Context, uri string, use func(store *s3seg
 		return err
 	}
 	defer store.Close()
-	return w.judgeFile(ctx, uri, use(store, path.Base(u.Path)))
+	return w.judgeFile(ctx, uri, use(store, name))
 }
 
 // judgeFile turns the answers that will stay the same into a fileError.
@@ -52,14 +53,21 @@ func (w *Worker) judgeFile(ctx context.Context, uri string, err error) error {
 	if errors.Is(err, s3segments.ErrDamaged) && s3segments.Classify(err) == s3segments.FaultDamaged {
 		return &fileError{text: fmt.Sprintf("%s is damaged: %v", uri, err)}
 	}
+	copyIt := fmt.Sprintf("copy the file to %s/%s/ and use that URI", strings.TrimRight(w.cfg.Store.URL, "/"), imports)
+	if unsigned, ok := errors.AsType[*s3segments.CredentialsError](err); ok && !storeurl.SameAccount(uri, w.cfg.Store.URL) {
+		return &fileError{text: fmt.Sprintf("the control plane cannot read %s (%v): %s", uri, unsigned, copyIt)}
+	}
 	answer, ok := errors.AsType[*smithyhttp.ResponseError](err)
 	if !ok || answer.Response == nil {
 		return err
 	}
-	copyIt := fmt.Sprintf("copy the file to %s/%s/ and use that URI", strings.TrimRight(w.cfg.Store.URL, "/"), imports)
 	switch status := answer.HTTPStatusCode(); {
 	case status == http.StatusMovedPermanently:
 		return &fileError{text: fmt.Sprintf("%s is in another region: %s", uri, copyIt)}
+	case storeurl.ServiceOf(uri) != storeurl.S3:
+		if (status == http.StatusForbidden || status == http.StatusUnauthorized) && w.reachesOwnStore(ctx) {
+			return &fileError{text: fmt.Sprintf("the control plane may not read %s (%d): grant it read access, or %s", uri, status, copyIt)}
+		}
 	case status == http.StatusForbidden && w.reachesOwnStore(ctx):
 		return &fileError{text: fmt.Sprintf("the control plane may not read %s, or it does not exist (403): grant it s3:GetObject, and kms:Decrypt if the file is "+
 			"encrypted (snapshot_import in the AWS module), or %s", uri, copyIt)}

@@ -39,13 +39,14 @@ clusterMode:
   podDomain: ""
 
 store:
-  # s3://bucket/prefix
+  # s3://bucket/prefix, gs://bucket/prefix or azblob://account/container/prefix
   url: ""
   region: ""
   # For S3-compatible services other than AWS.
   endpoint: ""
   pathStyle: false
-  # A Secret with AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY. Default: the service account's IAM role.
+  # A Secret with AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, with GOOGLE_CREDENTIALS, or with AZURE_STORAGE_ACCOUNT
+  # and AZURE_STORAGE_KEY. Default: the service account's IAM role or workload identity.
   credentialsSecret: ""
   # A Secret with ca.crt, the CA of the storage service's certificate.
   caSecret: ""
@@ -115,7 +116,7 @@ relay:
 
 # See docs/operating/kubernetes.md#a-second-region.
 mirror:
-  # The other region's s3://bucket/prefix. If set, a mirror copies to it, and the nodes look there for a promotion.
+  # The other region's store.url. If set, a mirror copies to it, and the nodes look there for a promotion.
   url: ""
   region: ""
   # For S3-compatible services other than AWS. store.caSecret also applies to this endpoint.
@@ -123,6 +124,8 @@ mirror:
   pathStyle: false
   # An AWS profile for that bucket. Supply its file with extraVolumes and extraEnv. Default: the store's credentials.
   profile: ""
+  # The same for gs:// and azblob://: the path of a key file from extraVolumes.
+  keyFile: ""
   # How far back the mirror can be restored.
   logRetention: 7d
   replicas: 1

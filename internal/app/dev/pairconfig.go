@@ -8,6 +8,8 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+
+	"github.com/redoubtdb/redoubt/internal/storage/storeurl"
 )
 
 // Pair names the other region of the first cluster. The directory remembers it.
@@ -18,7 +20,7 @@ type Pair struct {
 	Credentials string // a file with its keys; default: the AWS SDK's
 }
 
-func isBucket(name string) bool { return strings.HasPrefix(name, "s3://") }
+func isBucket(name string) bool { return storeurl.ServiceOf(name) != "" }
 
 // checkPair is check for Config.Pair. It sets c.peer, and the settings that a standby inherits.
 func (c *Config) checkPair() (err error) {
@@ -27,7 +29,7 @@ func (c *Config) checkPair() (err error) {
 	case given.StandbyOf != "" && (given.MirrorTo != "" || c.Recover || len(c.Import) > 0 || c.From.Dir != "" || c.Shards > 0):
 		return errors.New("--standby-of takes the data and the shards from the other region: remove --mirror-to, --recover, --import, --from-dir and --shards")
 	case given.MirrorTo != "" && !isBucket(given.MirrorTo):
-		return fmt.Errorf("--mirror-to must be s3://bucket/prefix. To pair two directories, start the second one with --standby-of %s", c.Dir)
+		return fmt.Errorf("--mirror-to must be %s. To pair two directories, start the second one with --standby-of %s", storeurl.Forms, c.Dir)
 	case given.Endpoint != "" && (err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https"):
 		return errors.New("--peer-endpoint must be a URL that begins with http:// or https://")
 	}
@@ -45,7 +47,11 @@ func (c *Config) checkPair() (err error) {
 		}
 	}
 	p.Store.Endpoint, p.Second = cmp.Or(given.Endpoint, p.Store.Endpoint), p.Second || given.StandbyOf != ""
-	if given.Credentials != "" {
+	if given.Credentials != "" && cmp.Or(storeurl.ServiceOf(p.Store.URL), storeurl.S3) != storeurl.S3 {
+		if p.Store.KeyFile, err = filepath.Abs(given.Credentials); err != nil {
+			return err
+		}
+	} else if given.Credentials != "" {
 		if p.Store.AccessKey, p.Store.SecretKey, err = readCredentials(given.Credentials); err != nil {
 			return fmt.Errorf("--peer-credentials must be an AWS credentials file with a [default] profile: %s", given.Credentials)
 		}

@@ -40,6 +40,7 @@ type peerStore struct {
 	URL       string `json:"url,omitempty"` // "": there is none yet
 	Dir       string `json:"dir,omitempty"` // of the dev that serves it, absolute
 	Endpoint  string `json:"endpoint,omitempty"`
+	KeyFile   string `json:"key_file,omitempty"`
 	AccessKey string `json:"access_key,omitempty"`
 	SecretKey string `json:"secret_key,omitempty"`
 }
@@ -75,7 +76,7 @@ func PeerStore(dir string) (cfg s3segments.Config, ok bool, err error) {
 }
 
 func (s peerStore) config() s3segments.Config {
-	c := s3segments.Config{URL: s.URL, Cluster: Cluster, Endpoint: s.Endpoint, AccessKey: s.AccessKey, SecretKey: s.SecretKey}
+	c := s3segments.Config{URL: s.URL, Cluster: Cluster, Endpoint: s.Endpoint, AccessKey: s.AccessKey, SecretKey: s.SecretKey, KeyFile: s.KeyFile}
 	if s.Dir != "" {
 		if c.Region = Region; c.Endpoint == "" {
 			c.Endpoint, c.Transport = "http://localhost", &http.Transport{DialContext: s.dial, MaxIdleConnsPerHost: 16}

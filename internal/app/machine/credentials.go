@@ -23,8 +23,8 @@ func CheckBucket(ctx context.Context, dir home.Dir) error {
 		return err
 	}
 	next := secrets
-	next.AccessKey = new(home.AccessKey)
-	home.UseAWS(secrets.Adopt(next).Env)
+	next.AccessKey = new(state.Shared.NoKey())
+	state.Shared.UseEnv(secrets.Adopt(next).Env)
 	bucket, err := founding.Open(ctx, dir.StoreConfig(state.Shared))
 	if err != nil {
 		return err

@@ -8,11 +8,15 @@ import (
 
 	"github.com/redoubtdb/redoubt/internal/app/machine/home"
 	"github.com/redoubtdb/redoubt/internal/app/machine/roster"
+	"github.com/redoubtdb/redoubt/internal/storage/storeurl"
 )
 
 // findRegion completes the settings of a bucket at AWS with the region of this user's AWS configuration, or else of
 // this EC2 instance. The service and the other machines may have neither. They do receive the environment's region.
 func findRegion(ctx context.Context, s *home.Shared) error {
+	if service := storeurl.ServiceOf(s.Store); service == storeurl.Google || service == storeurl.Azure {
+		return nil
+	}
 	if s.Region != "" || s.StoreEndpoint != "" || os.Getenv("AWS_REGION") != "" || os.Getenv("AWS_DEFAULT_REGION") != "" {
 		return nil
 	}

@@ -37,7 +37,7 @@ type revisionState struct {
 // startRevision prepares the settings of the processes. It precedes the start of the agent.
 func (s *supervisor) startRevision() (err error) {
 	r := &s.revision
-	if r.credentials, err = s.dir.UseCredentialsFile(); err != nil {
+	if r.credentials, err = s.dir.UseCredentialsFile(s.state().Shared); err != nil {
 		return err
 	}
 	r.started, r.shared, r.amendments = s.startSums(), s.state().Shared, s.secrets.Amendments

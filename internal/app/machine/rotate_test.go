@@ -195,7 +195,7 @@ func TestParseAccessKey(t *testing.T) {
 		"[default]\naws_access_key_id = id\naws_secret_access_key = s/+=":            true,
 		"": false, "AWS_ACCESS_KEY_ID=id": false, both + both: false, both + "AWS_SESSION_TOKEN=t": false,
 	} {
-		if key, err := home.ParseAccessKey(text); (err == nil) != valid || valid && key != (home.AccessKey{ID: "id", Secret: "s/+="}) {
+		if key, err := (home.Shared{}).ParseAccessKey(text); (err == nil) != valid || valid && key != (home.AccessKey{ID: "id", Secret: "s/+="}) {
 			t.Errorf("%q: %+v, %v", text, key, err)
 		}
 	}
@@ -210,8 +210,8 @@ func TestCredentialsFileKeepsOtherProfiles(t *testing.T) {
 	} {
 		t.Setenv(name, value)
 	}
-	was := home.Secrets{Env: home.UseAWS(nil)}
-	f, err := dir.UseCredentialsFile()
+	was := home.Secrets{Env: home.Shared{}.UseEnv(nil)}
+	f, err := dir.UseCredentialsFile(home.Shared{})
 	must(t, err)
 	with := func(key home.AccessKey) home.Secrets {
 		return was.Adopt(home.Secrets{Amendments: home.Amendments{AccessKey: &key}})

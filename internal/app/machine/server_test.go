@@ -193,7 +193,7 @@ func TestOwnCredentialsWin(t *testing.T) {
 				t.Setenv(name, "own")
 			}
 		}
-		if kept := home.UseAWS(saved); kept["AWS_ACCESS_KEY_ID"] != c.kept || os.Getenv("AWS_ACCESS_KEY_ID") != c.used {
+		if kept := (home.Shared{}).UseEnv(saved); kept["AWS_ACCESS_KEY_ID"] != c.kept || os.Getenv("AWS_ACCESS_KEY_ID") != c.used {
 			t.Errorf("%+v: uses %q, keeps %v", c, os.Getenv("AWS_ACCESS_KEY_ID"), kept)
 		}
 	}

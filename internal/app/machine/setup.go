@@ -189,7 +189,7 @@ func (s *setup) save() error {
 	if err := s.secrets.UseSharedKey(); err != nil {
 		return err
 	}
-	s.secrets.Env = home.UseAWS(s.secrets.Env)
+	s.secrets.Env = s.state.Shared.UseEnv(s.secrets.Env)
 	// The clock may be wrong after a reboot. So it is left unchecked here, and Run renews certificates after a vote.
 	if _, err := install(s.dir, s.state, s.secrets, wallclock.New(nil, 0)); err != nil {
 		return err

@@ -39,7 +39,7 @@ func (c StartCheck) Rehearse(ctx context.Context, dir home.Dir, r Request) (was,
 	if err = cmp.Or(noState, err, secrets.UseSharedKey()); err != nil {
 		return was, next, err
 	}
-	home.UseAWS(secrets.Env)
+	was.Shared.UseEnv(secrets.Env)
 	if next, err = r.Apply(dir, was); err != nil {
 		return was, next, err
 	}

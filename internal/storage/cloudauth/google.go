@@ -42,9 +42,9 @@ func Google(given Given) (Credential, error) {
 
 // gcloudLogin returns the file of `gcloud auth application-default login`, if it exists.
 func gcloudLogin() string {
-	home, noHome := os.UserHomeDir()
-	file := filepath.Join(home, ".config", "gcloud", "application_default_credentials.json")
-	if _, err := os.Stat(file); err != nil || noHome != nil {
+	home, _ := os.UserHomeDir() // a service may have none
+	file := filepath.Join(cmp.Or(os.Getenv("CLOUDSDK_CONFIG"), home+"/.config/gcloud"), "application_default_credentials.json")
+	if _, err := os.Stat(file); err != nil {
 		return ""
 	}
 	return file

@@ -2,6 +2,7 @@
 package storeurl
 
 import (
+	"cmp"
 	"fmt"
 	"net/url"
 	"regexp"
@@ -67,4 +68,12 @@ func (l Location) Root() string {
 		return "azblob://" + l.Account + "/" + l.Bucket + "/"
 	}
 	return string(l.Service) + "://" + l.Bucket + "/"
+}
+
+// SameAccount reports whether two stores share an endpoint and keys: they are on one service, and on Azure in one
+// account. An invalid URL counts as S3.
+func SameAccount(a, b string) bool {
+	x, _ := Parse(a)
+	y, _ := Parse(b)
+	return cmp.Or(x.Service, S3) == cmp.Or(y.Service, S3) && x.Account == y.Account
 }

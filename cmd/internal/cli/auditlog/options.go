@@ -5,7 +5,6 @@ import (
 	"errors"
 	"log/slog"
 	"strconv"
-	"strings"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -17,6 +16,7 @@ import (
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/usage"
 	"github.com/redoubtdb/redoubt/internal/config"
 	"github.com/redoubtdb/redoubt/internal/storage/bucketkeys"
+	"github.com/redoubtdb/redoubt/internal/storage/storeurl"
 	"github.com/redoubtdb/redoubt/internal/telemetry/audit"
 	"github.com/redoubtdb/redoubt/internal/telemetry/audit/bucket"
 	"github.com/redoubtdb/redoubt/s3segments"
@@ -51,8 +51,8 @@ func (o *Options) AddFlags(set *pflag.FlagSet) {
 // Check validates the flags without opening anything.
 func (o *Options) Check(cmd *cobra.Command) error {
 	switch {
-	case o.Store != "" && !strings.HasPrefix(o.Store, "s3://"):
-		return usage.Errorf(cmd, "--audit-store must have the form s3://bucket/prefix, not %q", o.Store)
+	case o.Store != "" && storeurl.ServiceOf(o.Store) == "":
+		return usage.Errorf(cmd, "--audit-store must have the form %s, not %q", storeurl.Forms, o.Store)
 	case o.LockDays < 0 || o.LockDays > maxLockDays:
 		return usage.Errorf(cmd, "--audit-lock-days must be between 0 and %d, not %d", maxLockDays, o.LockDays)
 	case o.LockDays > 0 && o.Store == "":
@@ -130,7 +130,8 @@ func (o *Options) bucket(ctx context.Context, conn connect.Options, source strin
 
 func (o *Options) openStore(ctx context.Context, conn connect.Options) (*s3segments.Store, error) {
 	// As that bucket encrypts: the record must outlive the key of a cluster.
-	conn.Store, conn.Encryption, conn.KMSKey = o.Store, "", ""
+	conn = conn.At(o.Store)
+	conn.Encryption, conn.KMSKey = "", ""
 	if conn.Cluster == "" {
 		conn.Cluster = bucketkeys.ControlFolder
 	}

@@ -12,7 +12,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/redoubtdb/redoubt/internal/app/dev"
-	"github.com/redoubtdb/redoubt/internal/crypto/tlsfiles"
+	"github.com/redoubtdb/redoubt/internal/storage/storeurl"
 	"github.com/redoubtdb/redoubt/s3segments"
 )
 
@@ -29,12 +29,13 @@ type Remote struct {
 // AddFlags adds a flag for the bucket, such as --to, and those that begin with its name.
 func (r *Remote) AddFlags(set *pflag.FlagSet, name string) {
 	r.flag = name
-	set.StringVar(&r.URL, name, "", "the other bucket, as s3://bucket/prefix or as the directory of a running redoubt dev")
-	set.StringVar(&r.config.Endpoint, name+"-endpoint", "", "`URL` of its S3-compatible service (default: AWS)")
+	set.StringVar(&r.URL, name, "", "the other bucket, as "+storeurl.Forms+", or as the directory of a running redoubt dev")
+	set.StringVar(&r.config.Endpoint, name+"-endpoint", "", "`URL` of its S3-compatible service or private endpoint (default: the cloud's own)")
 	set.StringVar(&r.config.Region, name+"-region", "", "its region (default: from the AWS configuration)")
 	set.BoolVar(&r.config.PathStyle, name+"-path-style", false, "put its name into the URL's path instead of the host name")
 	set.StringVar(&r.ca, name+"-ca", "", "PEM `file` with the CAs of its endpoint (default: the system's)")
 	set.StringVar(&r.config.Profile, name+"-profile", "", fmt.Sprintf("AWS profile with its credentials (default: %s and %s, or the standard chain)", r.env(accessKey), r.env(secretKey)))
+	set.StringVar(&r.config.KeyFile, name+"-key-file", "", "`file` with its key, for gs:// and azblob:// (default: from the environment, or the machine's identity)")
 	set.StringVar(&r.config.Encryption, name+"-encryption", "", "its server-side encryption: AES256, aws:kms or aws:kms:dsse (default: the bucket's)")
 	set.StringVar(&r.config.KMSKey, name+"-kms-key", "", "KMS key for that encryption")
 }
@@ -60,7 +61,7 @@ func (r *Remote) Open(ctx context.Context, cluster string, log *slog.Logger) (*s
 func (r *Remote) resolve() (s3segments.Config, error) {
 	c := r.config
 	c.URL, c.Endpoint = strings.TrimSpace(r.URL), strings.TrimSpace(c.Endpoint)
-	if c.Profile == "" {
+	if c.Profile == "" && isS3(c.URL) {
 		c.AccessKey, c.SecretKey = strings.TrimSpace(os.Getenv(r.env(accessKey))), strings.TrimSpace(os.Getenv(r.env(secretKey)))
 	}
 	switch {
@@ -75,7 +76,7 @@ func (r *Remote) resolve() (s3segments.Config, error) {
 	case c.KMSKey != "" && !strings.HasPrefix(c.Encryption, "aws:kms"):
 		return c, fmt.Errorf("--%s-kms-key needs --%[1]s-encryption aws:kms", r.flag)
 	case strings.Contains(c.URL, "://"):
-		c.DialTLS = tlsfiles.Client{CAFile: cmp.Or(r.ca, os.Getenv("AWS_CA_BUNDLE")), CAFlag: "--" + r.flag + "-ca"}.Dial
+		c.DialTLS = StoreTrust(c.URL, r.ca, "--"+r.flag+"-ca").Dial
 		return c, nil
 	}
 	e, err := dev.ReadEndpoints(c.URL)

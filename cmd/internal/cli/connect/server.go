@@ -28,7 +28,7 @@ func UseServer(cmd *cobra.Command, src *flags.Sources) (used bool, err error) {
 	if err != nil {
 		return false, err
 	}
-	home.UseAWS(secrets.Env)
+	state.Shared.UseEnv(secrets.Env)
 	if cmd.Name() != "recover" { // a recovery may use the reserve
 		dir.ReserveSpace(state.Settings)
 	}

@@ -145,7 +145,7 @@ func New() *cobra.Command {
 	f.StringVar(&c.Pair.StandbyOf, "standby-of", "", "run as the standby region of the dev in this directory, or of the cluster in s3://bucket/prefix")
 	f.StringVar(&c.Pair.MirrorTo, "mirror-to", "", "copy the first cluster to s3://bucket/prefix, which may be a standby's")
 	f.StringVar(&c.Pair.Endpoint, "peer-endpoint", "", "URL of the other region's S3 endpoint")
-	f.StringVar(&c.Pair.Credentials, "peer-credentials", "", "AWS credentials file for the other region's bucket")
+	f.StringVar(&c.Pair.Credentials, "peer-credentials", "", "AWS credentials file, or key file of Google or Azure, for the other region's bucket")
 	follow := addFollowFlags(cmd)
 	f.BoolVar(&c.SkipUnsupported, "skip-unsupported", false, "with --import or --from: skip unsupported data, such as module values")
 	f.BoolVar(&c.SkipUnsupportedIndexes, "skip-unsupported-indexes", false, "with --import or --from: skip and list search indexes that cannot be imported, but no keys")

@@ -25,7 +25,7 @@ func controlSettings(state home.State) (servercmd.ControlFile, error) {
 
 func auditConnection(dir home.Dir, state home.State) connect.Options {
 	shared := state.Shared
-	return connect.Options{Endpoint: shared.StoreEndpoint, PathStyle: shared.StorePathStyle, Region: shared.Region, StoreCA: dir.Flags(state, "")["store-ca"]}
+	return connect.Options{Store: shared.Store, Endpoint: shared.StoreEndpoint, PathStyle: shared.StorePathStyle, Region: shared.Region, StoreCA: dir.Flags(state, "")["store-ca"]}
 }
 
 // openAudit opens the server's audit log at its control plane's destinations. A mistake in those must not stop etcd.

@@ -42,7 +42,7 @@ break etcd's quorum, or that lack room, are deferred until "redoubt server apply
 	}
 	var o options
 	set := cmd.Flags()
-	keys := set.String("access-keys", "", "file with AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or none to let each server use its own credentials")
+	keys := set.String("access-keys", "", "file with AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, with AZURE_STORAGE_ACCOUNT and AZURE_STORAGE_KEY, or with a Google service account's key; or none to let each server use its own credentials")
 	set.StringVar(&o.Shared.EndpointAddress, "endpoint-address", "", "DNS name, floating IP or load balancer in front of all servers")
 	drop := set.StringSlice("drop-endpoint-address", nil, "former endpoint address that clients no longer use; until then, it keeps working")
 	p := addDryRun(cmd)
@@ -59,7 +59,7 @@ break etcd's quorum, or that lack room, are deferred until "redoubt server apply
 		if name := o.Shared.EndpointAddress; name != "" && net.ParseIP(name) == nil && !hostName.MatchString(name) || net.ParseIP(name).IsUnspecified() {
 			return usage.Errorf(cmd, badAddress, name)
 		}
-		key, err := readAccessKey(*keys)
+		key, err := readAccessKey(in.State.Shared, *keys)
 		if err = cmp.Or(err, o.conn.Check(cmd), o.check()); err != nil {
 			return usage.Errorf(cmd, "%w", err)
 		}
@@ -81,8 +81,8 @@ break etcd's quorum, or that lack room, are deferred until "redoubt server apply
 	})
 }
 
-func readAccessKey(path string) (*home.AccessKey, error) {
-	var key home.AccessKey
+func readAccessKey(shared home.Shared, path string) (*home.AccessKey, error) {
+	key := shared.NoKey()
 	switch path {
 	case "":
 		return nil, nil
@@ -91,7 +91,7 @@ func readAccessKey(path string) (*home.AccessKey, error) {
 	}
 	text, err := textfile.Read(path)
 	if err == nil {
-		key, err = home.ParseAccessKey(string(text))
+		key, err = shared.ParseAccessKey(string(text))
 	}
 	if err != nil {
 		return nil, fmt.Errorf("--access-keys: %w", err)

@@ -6,18 +6,19 @@ import (
 	"fmt"
 	"maps"
 	"net/url"
-	"os"
+	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
 
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/connect"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/flags"
 	"github.com/redoubtdb/redoubt/control/spec"
-	"github.com/redoubtdb/redoubt/internal/crypto/tlsfiles"
+	"github.com/redoubtdb/redoubt/internal/storage/storeurl"
 	"github.com/redoubtdb/redoubt/s3segments"
 )
 
-const mirrorStoreOptions = "region, endpoint, path-style, ca, profile, encryption and kms-key"
+const mirrorStoreOptions = "region, endpoint, path-style, ca, profile, key-file, encryption and kms-key"
 
 // parseMirrorStores reads --mirror-store. Its errors never repeat a value, which may have a misplaced secret.
 func parseMirrorStores(values []string, own s3segments.Config) (map[string]s3segments.Config, error) {
@@ -43,8 +44,12 @@ func parseMirrorStores(values []string, own s3segments.Config) (map[string]s3seg
 
 func parseMirrorStore(location string) (c s3segments.Config, _ error) {
 	u, err := url.Parse(location)
-	if err != nil || u.Scheme != "s3" || u.Host == "" || u.User != nil {
-		return c, errors.New("must be s3://bucket/prefix, without credentials: the option profile selects those")
+	if err == nil {
+		c.URL = u.Scheme + "://" + u.Host + strings.TrimRight(u.Path, "/")
+		_, err = storeurl.Parse(c.URL)
+	}
+	if err != nil || u.User != nil {
+		return c, errors.New("must be " + storeurl.Forms + ", without credentials: the option profile or key-file selects those")
 	}
 	options, err := url.ParseQuery(u.RawQuery)
 	if err != nil {
@@ -53,7 +58,7 @@ func parseMirrorStore(location string) (c s3segments.Config, _ error) {
 	var ca, pathStyle string
 	known := map[string]*string{
 		"region": &c.Region, "endpoint": &c.Endpoint, "path-style": &pathStyle, "ca": &ca,
-		"profile": &c.Profile, "encryption": &c.Encryption, "kms-key": &c.KMSKey,
+		"profile": &c.Profile, "key-file": &c.KeyFile, "encryption": &c.Encryption, "kms-key": &c.KMSKey,
 	}
 	for _, name := range slices.Sorted(maps.Keys(options)) {
 		if known[name] == nil {
@@ -69,7 +74,12 @@ func parseMirrorStore(location string) (c s3segments.Config, _ error) {
 	if e, err := url.Parse(c.Endpoint); c.Endpoint != "" && (err != nil || e.Scheme != "http" && e.Scheme != "https" || e.User != nil) {
 		return c, errors.New("must have an http:// or https:// URL without credentials as its endpoint")
 	}
-	c.URL = "s3://" + u.Host + strings.TrimRight(u.Path, "/")
-	c.DialTLS = tlsfiles.Client{CAFile: cmp.Or(ca, os.Getenv("AWS_CA_BUNDLE")), CAFlag: "the option ca of --mirror-store"}.Dial
+	if err := c.CheckOptions(); err != nil {
+		return c, fmt.Errorf("has an option of another service: %w", err)
+	}
+	if c.KeyFile != "" && !filepath.IsAbs(c.KeyFile) {
+		return c, errors.New("must have an absolute path as its key-file")
+	}
+	c.DialTLS = connect.StoreTrust(c.URL, ca, "the option ca of --mirror-store").Dial
 	return c, nil
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/usage"
 	"github.com/redoubtdb/redoubt/internal/base/printable"
 	"github.com/redoubtdb/redoubt/internal/crypto/keyring"
+	"github.com/redoubtdb/redoubt/internal/storage/storeurl"
 )
 
 func newSnapshotDecrypt() *cobra.Command {
@@ -40,6 +41,9 @@ the installation's. With --out -, check the exit code: damage ends the output ea
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if strings.HasPrefix(args[0], "s3://") {
 			return usage.Errorf(cmd, "FILE must be local: run `aws s3 cp %s - | redoubt snapshot decrypt -`", output.ShellQuote(args[0]))
+		}
+		if storeurl.ServiceOf(args[0]) != "" {
+			return usage.Errorf(cmd, "FILE must be local: download the object first")
 		}
 		if !cmd.Flags().Changed("encryption-key") {
 			if _, err := connect.UseServer(cmd, &flags.Sources{From: map[string]flags.Source{}}); err != nil {

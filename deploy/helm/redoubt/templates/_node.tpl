@@ -129,7 +129,7 @@ env:
 {{- define "redoubt.mirrorOptions" -}}
 {{- $m := .Values.mirror -}}
 {{- $options := list -}}
-{{- range $name, $value := dict "region" $m.region "endpoint" $m.endpoint "path-style" $m.pathStyle "profile" $m.profile "ca" (and $m.endpoint .Values.store.caSecret "/etc/redoubt/store/ca.crt") -}}
+{{- range $name, $value := dict "region" $m.region "endpoint" $m.endpoint "path-style" $m.pathStyle "profile" $m.profile "key-file" $m.keyFile "ca" (and $m.endpoint .Values.store.caSecret "/etc/redoubt/store/ca.crt") -}}
   {{- if $value }}{{ $options = append $options (printf "%s=%v" $name $value) }}{{ end -}}
 {{- end -}}
 {{- toJson $options -}}

@@ -9,10 +9,15 @@ import (
 	"strings"
 
 	awsconfig "github.com/aws/aws-sdk-go-v2/config"
+
+	"github.com/redoubtdb/redoubt/internal/storage/cloudauth"
+	"github.com/redoubtdb/redoubt/internal/storage/storeurl"
 )
 
 const (
 	credentialsFile = "aws-credentials"
+	googleKeyFile   = "google-credentials"
+	azureKeyFile    = "azure-credentials"
 
 	keyIDVariable   = "AWS_ACCESS_KEY_ID"
 	secretVariable  = "AWS_SECRET_ACCESS_KEY"
@@ -24,6 +29,33 @@ const (
 type AccessKey struct {
 	ID     string `json:"id"`
 	Secret string `json:"secret"`
+	// Service is empty for S3. On Azure, ID is the account. On Google, Secret is a service account's key in JSON.
+	Service storeurl.Service `json:"service,omitempty"`
+}
+
+// NoKey returns the empty key of the store's service.
+func (s Shared) NoKey() AccessKey {
+	if service := storeurl.ServiceOf(s.Store); service != storeurl.S3 {
+		return AccessKey{Service: service}
+	}
+	return AccessKey{}
+}
+
+// ParseAccessKey reads a file with a key for the store. Its errors quote nothing.
+func (s Shared) ParseAccessKey(text string) (key AccessKey, err error) {
+	switch key = s.NoKey(); key.Service {
+	case storeurl.Google:
+		key.Secret = strings.TrimSpace(text)
+		key.ID, err = cloudauth.GoogleKeyID(text)
+	case storeurl.Azure:
+		key.ID, key.Secret, err = cloudauth.ParseAzureKey(text)
+		if store, _ := storeurl.Parse(s.Store); err == nil && key.ID != store.Account {
+			err = fmt.Errorf("its %s is not %s, the account of the store", cloudauth.AzureAccountVariable, store.Account)
+		}
+	default:
+		return parseAWSKey(text)
+	}
+	return key, err
 }
 
 var (
@@ -34,8 +66,8 @@ var (
 	plainValue = regexp.MustCompile(`^[^\s"'#;]\S*$`)
 )
 
-// ParseAccessKey reads an environment file, or a credentials file with one profile. Its errors quote nothing.
-func ParseAccessKey(text string) (AccessKey, error) {
+// parseAWSKey reads an environment file, or a credentials file with one profile.
+func parseAWSKey(text string) (AccessKey, error) {
 	values := map[string]string{}
 	for i, line := range strings.Split(text, "\n") {
 		m := keyLine.FindStringSubmatch(line)
@@ -62,21 +94,35 @@ func ParseAccessKey(text string) (AccessKey, error) {
 			return AccessKey{}, fmt.Errorf("it has no value for %s: it must have the lines %s=ID and %s=SECRET", name, keyIDVariable, secretVariable)
 		}
 	}
-	return keyIn(values), nil
+	return AccessKey{}.in(values), nil
 }
 
-func keyIn(env map[string]string) AccessKey {
-	return AccessKey{env[keyIDVariable], env[secretVariable]}
+func (k AccessKey) variables() variables { return serviceVariables[cmp.Or(k.Service, storeurl.S3)] }
+
+// in returns the key for the same service in env.
+func (k AccessKey) in(env map[string]string) AccessKey {
+	if k.ID, k.Secret = env[k.variables().id], env[k.variables().secret]; k.Service == storeurl.Google {
+		k.ID, _ = cloudauth.GoogleKeyID(k.Secret) // other credentials are no usable key
+	}
+	return k
 }
 
 func (k AccessKey) usable() bool {
-	return plainValue.MatchString(k.ID) && plainValue.MatchString(k.Secret)
+	return plainValue.MatchString(k.ID) && (k.Service == storeurl.Google || plainValue.MatchString(k.Secret))
+}
+
+// env returns the key as variables.
+func (k AccessKey) env() map[string]string {
+	env := map[string]string{k.variables().id: k.ID, k.variables().secret: k.Secret}
+	delete(env, "")
+	return env
 }
 
 func (k AccessKey) saveIn(env map[string]string) {
-	if env[keyIDVariable], env[secretVariable] = k.ID, k.Secret; k.ID == "" {
-		delete(env, keyIDVariable)
-		delete(env, secretVariable)
+	for name, value := range k.env() {
+		if env[name] = value; k.ID == "" {
+			delete(env, name)
+		}
 	}
 }
 
@@ -89,39 +135,51 @@ func (a Amendments) SharedKey() (AccessKey, bool) {
 }
 
 // UseSharedKey replaces the credentials in this process's environment with the SharedKey.
-func (a Amendments) UseSharedKey() error {
+func (a Amendments) UseSharedKey() (err error) {
 	key, shared := a.SharedKey()
 	if !shared {
 		return nil
 	}
-	return errors.Join(os.Setenv(keyIDVariable, key.ID), os.Setenv(secretVariable, key.Secret), os.Unsetenv(sessionVariable))
+	if key.Service == "" {
+		err = os.Unsetenv(sessionVariable)
+	}
+	for name, value := range key.env() {
+		err = errors.Join(err, os.Setenv(name, value))
+	}
+	return err
 }
 
 // CredentialsFile gives a server's processes their access key. They reload a file, but would keep a variable until
 // they exit. It is nil on a machine with other credentials, such as a role.
 type CredentialsFile struct {
 	dir      Dir
+	kind     AccessKey // see Shared.NoKey
 	profile  string
 	original string // the file that it hides, whose other profiles it repeats
 }
 
 // UseCredentialsFile moves a permanent access key from the environment of this process to a file.
-func (d Dir) UseCredentialsFile() (*CredentialsFile, error) {
-	key := AccessKey{os.Getenv(keyIDVariable), os.Getenv(secretVariable)}
+func (d Dir) UseCredentialsFile(s Shared) (*CredentialsFile, error) {
+	v := s.NoKey().variables()
+	key := s.NoKey().in(v.use(nil))
 	// The SDK prefers a web identity to a file.
-	if !key.usable() || os.Getenv(sessionVariable) != "" || os.Getenv("AWS_WEB_IDENTITY_TOKEN_FILE") != "" {
+	if !key.usable() || key.Service == "" && os.Getenv(sessionVariable)+os.Getenv("AWS_WEB_IDENTITY_TOKEN_FILE") != "" {
 		return nil, nil
 	}
-	f := &CredentialsFile{d, cmp.Or(os.Getenv("AWS_PROFILE"), "default"), cmp.Or(os.Getenv(fileVariable), awsconfig.DefaultSharedCredentialsFilename())}
+	f := &CredentialsFile{d, s.NoKey(), cmp.Or(os.Getenv("AWS_PROFILE"), "default"), cmp.Or(os.Getenv(fileVariable), awsconfig.DefaultSharedCredentialsFilename())}
 	if err := f.write(key); err != nil {
 		return nil, err
 	}
-	return f, errors.Join(os.Setenv(fileVariable, d.Path(credentialsFile)), os.Unsetenv(keyIDVariable), os.Unsetenv(secretVariable))
+	err := os.Setenv(v.file, d.Path(v.fileName))
+	for name := range key.env() {
+		err = errors.Join(err, os.Unsetenv(name))
+	}
+	return f, err
 }
 
 // source describes where processes get their credentials. It changes if they must restart for those of the secrets.
 func (f *CredentialsFile) source(s Secrets) string {
-	if f != nil && keyIn(s.Env).usable() {
+	if f != nil && f.kind.in(s.Env).usable() {
 		return credentialsFile
 	}
 	key, _ := s.SharedKey()
@@ -130,13 +188,23 @@ func (f *CredentialsFile) source(s Secrets) string {
 
 // Update writes the secrets' access key. Without one, running processes keep the last.
 func (f *CredentialsFile) Update(s Secrets) error {
-	if f == nil || !keyIn(s.Env).usable() {
+	if f == nil || !f.kind.in(s.Env).usable() {
 		return nil
 	}
-	return f.write(keyIn(s.Env))
+	return f.write(f.kind.in(s.Env))
 }
 
 func (f *CredentialsFile) write(key AccessKey) error {
+	return f.dir.writeChanged(key.variables().fileName, f.format(key))
+}
+
+func (f *CredentialsFile) format(key AccessKey) []byte {
+	switch key.Service {
+	case storeurl.Google:
+		return []byte(key.Secret)
+	case storeurl.Azure:
+		return []byte(cloudauth.FormatAzureKey(key.ID, key.Secret))
+	}
 	text := fmt.Appendf(nil, "[%s]\naws_access_key_id = %s\naws_secret_access_key = %s\n", f.profile, key.ID, key.Secret)
 	original, _ := os.ReadFile(f.original) // the SDK also does without
 	other := false
@@ -149,5 +217,5 @@ func (f *CredentialsFile) write(key AccessKey) error {
 			text = append(text, line...)
 		}
 	}
-	return f.dir.writeChanged(credentialsFile, text)
+	return text
 }

@@ -10,7 +10,7 @@ func TestAccessKeyWithComments(t *testing.T) {
 		"AWS_ACCESS_KEY_ID=id # since May\r\nAWS_SECRET_ACCESS_KEY=a#b;c\t# it's new\r\nAWS_SESSION_TOKEN= # none\r\n",
 		"[default]\naws_access_key_id = \"id\" ; ours\naws_secret_access_key = 'a#b;c' # \"new\"",
 	} {
-		if key, err := ParseAccessKey(text); err != nil || key != (AccessKey{"id", "a#b;c"}) {
+		if key, err := parseAWSKey(text); err != nil || key != (AccessKey{ID: "id", Secret: "a#b;c"}) {
 			t.Errorf("%q: %+v, %v", text, key, err)
 		}
 	}
@@ -23,7 +23,7 @@ func TestMalformedAccessKeyNamesTheLine(t *testing.T) {
 		"AWS_ACCESS_KEY_ID=hush":          "again on line 3",
 		"AWS_SECRET_ACCESS_KEY= # hush":   "no value for AWS_SECRET_ACCESS_KEY",
 	} {
-		if _, err := ParseAccessKey("# keys\nAWS_ACCESS_KEY_ID=id\n" + line); err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "hush") {
+		if _, err := parseAWSKey("# keys\nAWS_ACCESS_KEY_ID=id\n" + line); err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "hush") {
 			t.Errorf("%s: %v, want %q", line, err, want)
 		}
 	}

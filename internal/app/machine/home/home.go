@@ -4,7 +4,7 @@
 //	server.json    State
 //	secrets.json   Secrets
 //	master.key     the master key, unless that is in KMS
-//	aws-credentials  the bucket's access key, for the children
+//	aws-credentials  the bucket's access key, for the children; or google-credentials, or azure-credentials
 //	token          this machine's admin token for the API
 //	ca.pem         the CA of the API, and of etcd and its clients
 //	tls/           this machine's certificates, each with its key; the CA of raft and of the servers' own port
@@ -185,7 +185,7 @@ func (d Dir) Retire() error {
 	if unsaved := d.Save(State{Removed: true}); unsaved != nil {
 		return errors.Join(err, unsaved)
 	}
-	for _, name := range []string{secretsFile, credentialsFile, MasterKey, Token, tlsDir, EtcdMember, Members, Agent, Engines, Temp} {
+	for _, name := range []string{secretsFile, credentialsFile, googleKeyFile, azureKeyFile, MasterKey, Token, tlsDir, EtcdMember, Members, Agent, Engines, Temp} {
 		err = errors.Join(err, erase(d.Path(name)))
 	}
 	return err

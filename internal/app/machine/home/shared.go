@@ -8,7 +8,6 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 
 	"github.com/redoubtdb/redoubt/internal/app/machine/roster"
@@ -47,7 +46,7 @@ type Shared struct {
 type Secrets struct {
 	Authorities Authorities       `json:"authorities"`
 	MasterKey   []byte            `json:"master_key,omitempty"` // the content of the key file
-	Env         map[string]string `json:"env,omitempty"`        // see UseAWS
+	Env         map[string]string `json:"env,omitempty"`        // see UseEnv
 	Amendments
 }
 
@@ -134,29 +133,4 @@ func (d Dir) Flags(s State, cert string) map[string]string {
 	}
 	maps.DeleteFunc(all, func(_, value string) bool { return value == "" })
 	return all
-}
-
-var (
-	awsCredentials = []string{"AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY", "AWS_SESSION_TOKEN", "AWS_SHARED_CREDENTIALS_FILE", "AWS_PROFILE"}
-	awsSettings    = []string{"AWS_REGION", "AWS_DEFAULT_REGION", "AWS_ENDPOINT_URL", "AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL_KMS", "AWS_EC2_METADATA_DISABLED"}
-)
-
-// UseAWS completes this process's environment with the AWS variables in saved, and returns the variables to save.
-// Credentials from the two sources are never mixed, and temporary ones are not saved.
-func UseAWS(saved map[string]string) map[string]string {
-	own := slices.ContainsFunc(awsCredentials, func(name string) bool { return os.Getenv(name) != "" })
-	keep := map[string]string{}
-	for _, name := range slices.Concat(awsCredentials, awsSettings) {
-		if os.Getenv(name) == "" && saved[name] != "" && !(own && slices.Contains(awsCredentials, name)) {
-			_ = os.Setenv(name, saved[name]) // it was a valid variable before
-		}
-		keep[name] = os.Getenv(name)
-	}
-	if keep["AWS_SESSION_TOKEN"] != "" {
-		for _, name := range awsCredentials {
-			keep[name] = saved[name]
-		}
-	}
-	maps.DeleteFunc(keep, func(_, value string) bool { return value == "" })
-	return keep
 }

@@ -14,9 +14,14 @@ var proxyVariables = []string{"HTTPS_PROXY", "HTTP_PROXY", "NO_PROXY"}
 
 func isProxy(name string) bool { return slices.Contains(proxyVariables, strings.ToUpper(name)) }
 
-// UseEnv sets the AWS and proxy variables of EnvFile in this process, so that the setup reaches the bucket as the unit will.
+func isOfCloud(name string) bool {
+	prefix, _, _ := strings.Cut(name, "_")
+	return slices.Contains([]string{"AWS", "AZURE", "GOOGLE", "GCE"}, prefix)
+}
+
+// UseEnv sets the clouds' and the proxy's variables of EnvFile in this process, so that the setup reaches the bucket as the unit will.
 func UseEnv() error {
-	return use(EnvFile, func(name string) bool { return strings.HasPrefix(name, "AWS_") || isProxy(name) })
+	return use(EnvFile, func(name string) bool { return isOfCloud(name) || isProxy(name) })
 }
 
 // UseProxy sets the proxy variables of EnvFile that this process lacks.
