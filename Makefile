@@ -58,7 +58,7 @@ leaks: tools ## steady load on three servers; fails if a process's memory or ope
 	go test -count=1 -v -timeout 0 -run TestNothingKeepsGrowing ./internal/test/servers -soak $(or $(DURATION),2h)
 
 operator: tools ## operator actions and mistakes on three servers and a standby (DURATION=30m SEED=1 STEPS=drill,backups+twice)
-	REDOUBT_TEST_SEED=$(SEED) go test -count=1 -v -timeout 0 -run TestCampaign ./internal/test/operator $(if $(STEPS),-steps $(STEPS),-duration $(or $(DURATION),30m))
+	REDOUBT_TEST_SEED=$(SEED) go test -count=1 -v -timeout 0 -run TestCampaign ./internal/test/operator $(if $(STORES),-stores $(STORES)) $(if $(STEPS),-steps $(STEPS),-duration $(or $(DURATION),30m))
 
 migration: tools ## import from a redis-server under writes, with kills on both sides, and switch (KEYS=5000000 ROUNDS=2 SEED=)
 	REDOUBT_TEST_ROUNDS=$(or $(ROUNDS),2) REDOUBT_TEST_SEED=$(SEED) go test -count=1 -v -timeout 0 -run TestProof ./internal/app/importer -keys $(KEYS)
@@ -108,10 +108,15 @@ aws: ## plan, apply, upgrade and destroy the AWS examples with the real provider
 	@scripts/bootstrap aws
 	go test -tags aws -count=1 -v -parallel 3 -timeout 40m -exec '"$(CURDIR)/scripts/offline"' -run 'TestRealProvider.*$(ONLY)' ./terraform
 
-stores: ## the object storage tests on MinIO and SeaweedFS, and the refusal of Garage
+store_pairs = s3,azblob azblob,gs gs,s3
+store_steps = failover,backups,clean-up,point-in-time,switchover,settings,rebuild
+stores: ## the object storage tests on MinIO and SeaweedFS, and the refusal of Garage; operator campaigns on S3, Azure and Google (STORES=gs,s3 STEPS=)
 	@scripts/bootstrap stores
 	@go mod download
 	go test -tags stores -count=1 -v -timeout 30m -exec '"$(CURDIR)/scripts/offline"' ./internal/test/s3servers
+	for pair in $(or $(STORES),$(store_pairs)); do \
+		go test -count=1 -v -timeout 0 -run TestCampaign ./internal/test/operator -stores $$pair -steps $(or $(STEPS),$(store_steps)) || exit; \
+	done
 
 dist: ## a release in dist/: programs, packages, image, provider (VERSION= PLATFORMS="linux/amd64 linux/arm64 darwin/arm64")
 	@scripts/dist

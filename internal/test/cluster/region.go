@@ -1,10 +1,10 @@
 package cluster
 
 import (
-	"fmt"
 	"slices"
 	"strings"
 
+	"github.com/redoubtdb/redoubt/internal/test/buckets"
 	"github.com/redoubtdb/redoubt/internal/test/stores"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 )
@@ -43,7 +43,13 @@ func (g Target) CreateStandby(t testenv.TB, primary Target) {
 // Each of nodeSettings is name=value.
 func MirrorArgs(t testenv.TB, other *stores.S3, nodeSettings ...string) []string {
 	t.Helper()
-	store := fmt.Sprintf("other=%s?endpoint=%s&path-style", other.URL(machinePrefix), other.Endpoint)
+	return MirrorArgsOn(t, buckets.OnS3(other), nodeSettings...)
+}
+
+// MirrorArgsOn is MirrorArgs for any kind of object store.
+func MirrorArgsOn(t testenv.TB, other *buckets.Bucket, nodeSettings ...string) []string {
+	t.Helper()
+	store := "other=" + other.MirrorStore(machinePrefix)
 	settings := map[string]string{"segment-age": "1s"}
 	for _, s := range nodeSettings {
 		name, value, _ := strings.Cut(s, "=")

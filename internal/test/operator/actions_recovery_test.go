@@ -66,7 +66,7 @@ func rebuildAtSecondSite(w *world) {
 	m := w.newMachine(w.east)
 	w.isolate(m)
 	rebuild := w.checkRefusal(m, "server --init --rebuild", func() result {
-		w.start(m, m.InitArgs(w.east.s3, "--rebuild", "--encryption-key", w.masterKey)...)
+		w.start(m, m.InitArgsOn(w.east.bucket, "--rebuild", "--encryption-key", w.masterKey)...)
 		w.await(healthCheck, "the rebuild is ready or refused", func(context.Context) error {
 			if m.Running() && !strings.Contains(m.Log(), " is ready.") {
 				return errors.New("it is starting")

@@ -12,8 +12,12 @@ const rotationPatience = 2*patience + level.Memory
 
 // changeSettings sets the access keys that the bucket already has, because the other region uses them too.
 func changeSettings(w *world) {
+	if w.east.s3 == nil {
+		changeCloudKey(w)
+		return
+	}
 	w.try(w.anyMachine(), "server set --access-keys %s", w.file("AWS_ACCESS_KEY_ID=wrong\nAWS_SECRET_ACCESS_KEY=wrong"))
-	w.try(w.anyMachine(), "server set --store-endpoint %s", w.west.s3.Endpoint) // another installation's
+	w.try(w.anyMachine(), "server set --store-endpoint %s", w.west.bucket.Endpoint) // another installation's
 	w.do(w.anyMachine(), "server set --access-keys %s", w.file(strings.Join(w.east.s3.Env(), "\n")))
 	w.do(w.anyMachine(), "server apply")
 	w.do(w.anyMachine(), "cluster restart shop --wait")

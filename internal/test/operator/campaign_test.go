@@ -83,7 +83,7 @@ func runCampaign(t *testing.T, selected string) {
 			w.removeLogs()
 			return
 		}
-		t.Errorf("%v\nlogs and disks: %s\nrepeat: make operator SEED=%d STEPS=%s", err, w.dir, seed, formatSteps(w.steps))
+		t.Errorf("%v\nlogs and disks: %s\nrepeat: make operator SEED=%d STORES=%s STEPS=%s", err, w.dir, seed, *storesFlag, formatSteps(w.steps))
 		if len(w.steps) == 0 || next >= required && (!planned || time.Since(began) >= *durationFlag) {
 			return
 		}
@@ -134,7 +134,7 @@ func isolate(t *testing.T, build func(testenv.TB) string) bool {
 		isolated = cluster.IsolateAsRoot
 	}
 	line := isolated(os.Args[0], "-test.v", "-test.run=^"+strings.ReplaceAll(t.Name(), "/", "$/^")+"$",
-		"-program="+program, "-steps="+*stepsFlag, fmt.Sprint("-duration=", *durationFlag), fmt.Sprint("-pauses=", *pausesFlag))
+		"-program="+program, "-steps="+*stepsFlag, "-stores="+*storesFlag, fmt.Sprint("-duration=", *durationFlag), fmt.Sprint("-pauses=", *pausesFlag))
 	cmd := exec.Command(line[0], line[1:]...)
 	cmd.Stdout = t.Output()
 	cmd.Stderr = cmd.Stdout

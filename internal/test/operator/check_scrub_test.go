@@ -4,9 +4,8 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"os"
+	"io/fs"
 	"os/exec"
-	"path/filepath"
 	"slices"
 	"strings"
 	"time"
@@ -28,13 +27,14 @@ func (w *world) scrubSettings() []string {
 // checkScrubs fails if a scrub has ever recorded damage in a bucket, because no action causes any.
 func (w *world) checkScrubs() {
 	for _, r := range []*region{w.east, w.west} {
-		records, err := filepath.Glob(r.s3.ObjectPath("*/*/" + damage.Prefix + "*.json"))
+		bucket := r.files()
+		records, err := fs.Glob(bucket, "*/*/"+damage.Prefix+"*.json")
 		w.must(err)
 		for _, path := range records {
 			var found []damage.Finding
-			b, _ := os.ReadFile(path) // its cluster may have been deleted meanwhile
+			b, _ := fs.ReadFile(bucket, path) // its cluster may have been deleted meanwhile
 			if json.Unmarshal(b, &found) == nil && slices.ContainsFunc(found, func(f damage.Finding) bool { return f.Kind != damage.Gap }) {
-				w.violate(healthCheck, "scrubbing has raised an alarm in %s:\n%s", path, b)
+				w.violate(healthCheck, "scrubbing has raised an alarm in %s/%s:\n%s", r.name, path, b)
 			}
 		}
 	}

@@ -96,6 +96,8 @@ var actions = map[string]action{
 	"lose-two":        {loseTwoMachines, []modifier{twice, interrupted}},
 	"forced-recovery": {forceRecoveryInMinority, []modifier{twice, interrupted}},
 	"second-site":     {rebuildAtSecondSite, nil},
+	"rebuild":         {rebuildFromBucket, nil},
+	"point-in-time":   {restorePointInTime, nil},
 
 	"switchover": {switchOverAndBack, anyModifier},
 	"promotion":  {promoteStandby, []modifier{twice, interrupted}},

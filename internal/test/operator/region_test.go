@@ -6,6 +6,7 @@ import (
 	"crypto/x509"
 	"encoding/json"
 	"fmt"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
@@ -16,6 +17,8 @@ import (
 	apiclient "github.com/redoubtdb/redoubt/control/client"
 	"github.com/redoubtdb/redoubt/control/spec"
 	"github.com/redoubtdb/redoubt/internal/app/machine/home"
+	"github.com/redoubtdb/redoubt/internal/storage/storeurl"
+	"github.com/redoubtdb/redoubt/internal/test/buckets"
 	"github.com/redoubtdb/redoubt/internal/test/cluster"
 	"github.com/redoubtdb/redoubt/internal/test/stores"
 )
@@ -23,7 +26,9 @@ import (
 // region is one installation with its bucket.
 type region struct {
 	name      string
-	s3        *stores.S3
+	bucket    *buckets.Bucket
+	files     func() fs.FS // its objects
+	s3        *stores.S3   // nil if it is on Google or Azure
 	s3Address string
 	flags     []string     // of each server
 	machines  []*machine   // oldest first
@@ -39,15 +44,21 @@ type machine struct {
 	leaving   bool // it erases itself some time after its removal
 }
 
-func (w *world) newRegion(name string) *region {
+func (w *world) newRegion(name string, store storeurl.Service) *region {
 	r := &region{name: name}
-	r.s3, r.s3Address = w.network.StartS3()
+	r.bucket, r.s3Address = w.network.StartBucket(store)
+	r.s3, r.files = r.bucket.S3, func() fs.FS { return w.files(r) }
 	return r
 }
 
 // storeFlags name a prefix in the region's bucket. word is "to", "from" or "peer".
 func (r *region) storeFlags(word, prefix string) string {
-	return fmt.Sprintf("--%s %s --%[1]s-endpoint %[3]s --%[1]s-path-style --%[1]s-region %[4]s", word, r.s3.URL(prefix), r.s3.Endpoint, r.s3.Region)
+	c := r.bucket.Config(prefix)
+	access := "region " + c.Region
+	if c.KeyFile != "" {
+		access = "key-file " + c.KeyFile
+	}
+	return fmt.Sprintf("--%s %s --%[1]s-endpoint %[3]s --%[1]s-path-style --%[1]s-%[4]s", word, c.URL, c.Endpoint, access)
 }
 
 // others returns the region's other machines.
@@ -67,6 +78,7 @@ func (w *world) allMachines() []*machine { return slices.Concat(w.east.machines,
 // newMachine returns a machine that is not part of the region yet.
 func (w *world) newMachine(r *region) *machine {
 	m := &machine{Machine: w.network.NewMachine(w.newName(r.name), w.program), region: r}
+	m.AddEnv(w.cloudEnv(r)...)
 	w.Cleanup(func() {
 		if w.Program.Failed() {
 			m.Host.SaveDisk(filepath.Join(w.dir, m.Name+".tar")) // it has the logs of the nodes
@@ -77,7 +89,7 @@ func (w *world) newMachine(r *region) *machine {
 
 func (w *world) found(r *region, flags ...string) *machine {
 	m := w.newMachine(r)
-	w.add(m, m.InitArgs(r.s3, flags...))
+	w.add(m, m.InitArgsOn(r.bucket, flags...))
 	return m
 }
 

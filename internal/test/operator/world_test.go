@@ -135,10 +135,10 @@ func (w *world) setUp() {
 
 	w.hasConditions = w.reportsConditions()
 	w.network = cluster.NewNetwork(w)
-	w.east, w.west = w.newRegion("east"), w.newRegion("west")
+	w.east, w.west = w.newRegions()
 	if !w.eastOnly {
 		settings := append(w.scrubSettings(), w.verifySettings()...)
-		w.east.flags, w.west.flags = cluster.MirrorArgs(w, w.west.s3, settings...), cluster.MirrorArgs(w, w.east.s3, settings...)
+		w.east.flags, w.west.flags = cluster.MirrorArgsOn(w, w.west.bucket, settings...), cluster.MirrorArgsOn(w, w.east.bucket, settings...)
 	}
 	founder := w.found(w.east)
 	key, err := os.ReadFile(founder.Dir.Path(home.MasterKey))
