@@ -10,11 +10,10 @@ import (
 	"maps"
 	"math/rand/v2"
 	"slices"
-	"sync"
-	"sync/atomic"
 	"testing"
 	"time"
 
+	"github.com/redoubtdb/redoubt/internal/storage/conformance"
 	"github.com/redoubtdb/redoubt/s3segments"
 	"github.com/redoubtdb/redoubt/wal"
 )
@@ -23,14 +22,9 @@ import (
 // clusters of its own and deletes what it wrote.
 func Run(t *testing.T, c s3segments.Config) {
 	for name, test := range map[string]func(*testing.T, *s3segments.Store){
-		"PutGet":             putGet,
-		"Metadata":           metadata,
-		"IfNoneMatch":        ifNoneMatch,
-		"IfNoneMatchRace":    ifNoneMatchRace,
-		"Multipart":          multipart,
-		"ListPages":          listPages,
+		"Conformance":        conforms,
+		"EdgeCases":          edgeCases,
 		"Ranges":             ranges,
-		"Delete":             remove,
 		"Spill":              spill,
 		"SegmentsReadBack":   segmentsReadBack,
 		"MissingIsNotAnswer": missing,
@@ -88,136 +82,38 @@ func randomBytes(n int) []byte {
 	return b
 }
 
-func putGet(t *testing.T, s *s3segments.Store) {
-	for _, n := range []int{0, 1, 100_000} {
-		key := fmt.Sprintf("dir/%d", n)
-		want := randomBytes(n)
-		put(t, s, key, want)
-		got, err := s.Get(t.Context(), key)
-		if err != nil || !bytes.Equal(got, want) {
-			t.Errorf("%d bytes: got %d, %v", n, len(got), err)
+// conforms leaves out the check of late deletions, because stand-ins verify no signature.
+func conforms(t *testing.T, s *s3segments.Store) {
+	checks := slices.DeleteFunc(slices.Clone(conformance.All), func(c conformance.Check) bool {
+		return c.Name == "late-delete" || testing.Short() && (c.Name == "pages" || c.Name == "many-races" || c.Name == "large-race")
+	})
+	for c, err := range conformance.Run(t.Context(), s, checks) {
+		if err != nil {
+			t.Errorf("%s: %v", c.Name, err)
 		}
-		put(t, s, key, []byte("another"))
-		if got, err := s.Get(t.Context(), key); err != nil || string(got) != "another" {
-			t.Errorf("overwritten: got %q, %v", got, err)
-		}
+	}
+	if left := list(t, s, ""); len(left) != 0 {
+		t.Errorf("the check has left %v", left)
 	}
 }
 
-func metadata(t *testing.T, s *s3segments.Store) {
-	meta := map[string]string{"position": "seq 7 epoch 3 chain 00000000000000ff", "prev-chain": "ff", "keys": "12"}
-	body := randomBytes(1000)
-	if err := s.Put(t.Context(), "k", body, s3segments.PutOptions{Metadata: meta}); err != nil {
-		t.Fatal(err)
-	}
-	o, err := s.Head(t.Context(), "k")
-	if err != nil {
-		t.Fatal(err)
-	}
-	if o.Key != "k" || o.Size != 1000 || !maps.Equal(o.Metadata, meta) || o.ETag == "" || o.LastModified.IsZero() {
-		t.Errorf("head: %+v", o)
-	}
-}
-
-func ifNoneMatch(t *testing.T, s *s3segments.Store) {
-	once := s3segments.PutOptions{IfNoneMatch: true}
-	if err := s.Put(t.Context(), "k", []byte("first"), once); err != nil {
-		t.Fatal(err)
-	}
-	for _, body := range []string{"other", "first"} {
-		if err := s.Put(t.Context(), "k", []byte(body), once); !errors.Is(err, s3segments.ErrExists) {
-			t.Errorf("second put of %q: %v", body, err)
+func edgeCases(t *testing.T, s *s3segments.Store) {
+	o := s3segments.PutOptions{IfNoneMatch: true, Metadata: map[string]string{"prev-chain": "ff", "keys": "12"}}
+	for _, want := range []error{nil, s3segments.ErrExists} {
+		if err := s.Put(t.Context(), "k", []byte("the same bytes"), o); !errors.Is(err, want) {
+			t.Errorf("put: %v, want %v", err, want)
 		}
 	}
-	if got, err := s.Get(t.Context(), "k"); err != nil || string(got) != "first" {
-		t.Errorf("got %q, %v", got, err)
-	}
-}
-
-func ifNoneMatchRace(t *testing.T, s *s3segments.Store) {
-	for round := range 3 {
-		key := fmt.Sprintf("race-%d", round)
-		var winner atomic.Int64
-		var wg sync.WaitGroup
-		for i := range 8 {
-			wg.Go(func() {
-				err := s.Put(t.Context(), key, fmt.Appendf(nil, "writer %d", i+1), s3segments.PutOptions{IfNoneMatch: true})
-				switch {
-				case err == nil:
-					if other := winner.Swap(int64(i + 1)); other != 0 {
-						t.Errorf("%s: writers %d and %d both won", key, other, i+1)
-					}
-				case !errors.Is(err, s3segments.ErrExists):
-					t.Errorf("%s: %v", key, err)
-				}
-			})
-		}
-		wg.Wait()
-		got, err := s.Get(t.Context(), key)
-		if want := fmt.Sprintf("writer %d", winner.Load()); err != nil || string(got) != want {
-			t.Errorf("%s: got %q, %v; want %q", key, got, err, want)
-		}
-	}
-}
-
-func multipart(t *testing.T, s *s3segments.Store) {
-	const size = 21<<20 + 5
-	body := randomBytes(size)
-	o := s3segments.PutOptions{IfNoneMatch: true, Metadata: map[string]string{"engine": "redoubt"}}
-	if err := s.PutFile(t.Context(), "big", bytes.NewReader(body), size, o); err != nil {
-		t.Fatal(err)
-	}
-	got, err := s.Get(t.Context(), "big")
-	if err != nil || !bytes.Equal(got, body) {
-		t.Errorf("got %d bytes, %v", len(got), err)
-	}
-	if info, err := s.Head(t.Context(), "big"); err != nil || info.Metadata["engine"] != "redoubt" || info.Size != size {
+	if info, err := s.Head(t.Context(), "k"); err != nil || info.Key != "k" || !maps.Equal(info.Metadata, o.Metadata) || info.ETag == "" || info.LastModified.IsZero() {
 		t.Errorf("head: %+v, %v", info, err)
 	}
-	body[size-1]++
-	if err := s.PutFile(t.Context(), "big", bytes.NewReader(body), size, o); !errors.Is(err, s3segments.ErrExists) {
-		t.Errorf("second upload: %v", err)
-	}
-	if got, err := s.GetRange(t.Context(), "big", size-1, 1); err != nil || got[0] == body[size-1] {
-		t.Errorf("the second upload changed the object: %v, %v", got, err)
-	}
-}
-
-func listPages(t *testing.T, s *s3segments.Store) {
-	n := 1005 // more than one page
-	if testing.Short() {
-		n = 105
-	}
-	var want []string
-	var wg sync.WaitGroup
-	slots := make(chan struct{}, 16)
-	for i := range n {
-		key := fmt.Sprintf("pages/%04d", i)
-		want = append(want, key)
-		slots <- struct{}{}
-		wg.Go(func() {
-			defer func() { <-slots }()
-			if err := s.Put(t.Context(), key, nil, s3segments.PutOptions{}); err != nil {
-				t.Error(err)
-			}
-		})
-	}
-	wg.Wait()
-	put(t, s, "pages-no", nil)
-	if got := list(t, s, "pages/"); !slices.Equal(got, want) {
-		t.Errorf("listed %d keys of %d, or in another order", len(got), n)
-	}
-	stop := errors.New("stop")
-	calls := 0
-	err := s.List(t.Context(), "", func(s3segments.ObjectInfo) error { calls++; return stop })
-	if err != stop || calls != 1 {
+	put(t, s, "l", nil)
+	stop, calls := errors.New("stop"), 0
+	if err := s.List(t.Context(), "", func(s3segments.ObjectInfo) error { calls++; return stop }); err != stop || calls != 1 {
 		t.Errorf("list with an error of fn: %v after %d calls", err, calls)
 	}
-	if err := s.Delete(t.Context(), want...); err != nil {
-		t.Errorf("delete %d keys: %v", n, err)
-	}
-	if got := list(t, s, ""); !slices.Equal(got, []string{"pages-no"}) {
-		t.Errorf("left: %v", got)
+	if err := s.Delete(t.Context()); err != nil {
+		t.Errorf("delete of nothing: %v", err)
 	}
 }
 
@@ -231,19 +127,6 @@ func ranges(t *testing.T, s *s3segments.Store) {
 		if err != nil || string(got) != tt.want {
 			t.Errorf("%d bytes from %d: %q, %v; want %q", tt.n, tt.offset, got, err, tt.want)
 		}
-	}
-}
-
-func remove(t *testing.T, s *s3segments.Store) {
-	put(t, s, "k", []byte("v"))
-	if err := s.Delete(t.Context(), "k", "never-was"); err != nil {
-		t.Fatal(err)
-	}
-	if _, err := s.Get(t.Context(), "k"); !errors.Is(err, s3segments.ErrNotFound) {
-		t.Errorf("get: %v", err)
-	}
-	if err := s.Delete(t.Context()); err != nil {
-		t.Errorf("delete of nothing: %v", err)
 	}
 }
 

@@ -22,6 +22,7 @@ import (
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/servercmd"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/snapshotcmd"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/statuscmd"
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/storecmd"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/upgradecmd"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/usage"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/verifycmd"
@@ -62,7 +63,7 @@ hand also need --etcd and --store, which a command's --help-all describes.
 		snapshotcmd.New(), restorecmd.New(), failovercmd.New(), upgradecmd.New(), importcmd.New(), devcmd.New())
 	add("Second region", regioncmd.NewStandby(), regioncmd.NewSwitchover(), regioncmd.NewPromote())
 	add("Data and recovery", changescmd.NewHistory(), changescmd.NewChanges(), exportcmd.New(), verifycmd.New(), repaircmd.New(), recovercmd.New(), walcmd.New())
-	add("Administration", apicmd.NewACL(), apicmd.NewToken(), apicmd.NewParameterGroup(), apicmd.NewOperation(), apicmd.NewEvent(), reshardcmd.New(), etcdcmd.New())
+	add("Administration", apicmd.NewACL(), apicmd.NewToken(), apicmd.NewParameterGroup(), apicmd.NewOperation(), apicmd.NewEvent(), reshardcmd.New(), etcdcmd.New(), storecmd.New())
 	add("Components and other deployments", servercmd.NewRelay(), servercmd.NewNode(), servercmd.NewAgent(), servercmd.NewControl(), mirrorcmd.New(),
 		apicmd.NewHost(), statuscmd.NewHealth())
 	root.AddCommand(newVersion(), devcmd.NewChild())

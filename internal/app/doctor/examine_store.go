@@ -13,6 +13,8 @@ import (
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/app/admin"
 	"github.com/redoubtdb/redoubt/internal/app/health"
+	"github.com/redoubtdb/redoubt/internal/storage/bucketkeys"
+	"github.com/redoubtdb/redoubt/internal/storage/conformance"
 	"github.com/redoubtdb/redoubt/internal/storage/damage"
 	"github.com/redoubtdb/redoubt/internal/storage/scrub"
 	"github.com/redoubtdb/redoubt/internal/telemetry/condition"
@@ -23,8 +25,23 @@ import (
 func (e *examination) examineStore(ctx context.Context) {
 	e.step("checking object storage")
 	store := e.lookAtStore(ctx)
-	e.target.StoreErr = store.Err
+	if e.target.StoreErr = store.Err; store.Err == nil && (store.Conditions == nil || errors.Is(store.Conditions, health.ErrNoOwner)) {
+		e.checkConformance(ctx, &store)
+	}
 	e.found.Stores = append(e.found.Stores, store)
+}
+
+// checkConformance runs the quick check, unless it would leave objects behind, as with a host's credentials.
+func (e *examination) checkConformance(ctx context.Context, facts *health.Store) {
+	ctx, cancel := context.WithTimeout(ctx, 3*componentTimeout)
+	defer cancel()
+	store := e.target.Store
+	if store.Cluster() == "" {
+		store = store.Folder(bucketkeys.ServerFolder)
+	}
+	if facts.NoDelete = !conformance.CanCleanUp(ctx, store); !facts.NoDelete {
+		facts.Conditions = conformance.Verify(ctx, store)
+	}
 }
 
 func (e *examination) lookAtStore(ctx context.Context) health.Store {

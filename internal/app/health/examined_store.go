@@ -7,6 +7,7 @@ import (
 
 	"github.com/aws/smithy-go"
 
+	"github.com/redoubtdb/redoubt/internal/storage/conformance"
 	"github.com/redoubtdb/redoubt/internal/telemetry/condition"
 	"github.com/redoubtdb/redoubt/s3segments"
 )
@@ -19,7 +20,8 @@ type Store struct {
 	URL        string
 	Err        error    // why it cannot be listed; if so, nothing else is known
 	Server     string   // see s3segments.Store.Server
-	Conditions error    // see s3segments.Shard.CheckConditions
+	Conditions error    // see s3segments.Shard.CheckConditions and conformance.Verify
+	NoDelete   bool     // so the latter has not run
 	Rules      []string // see s3segments.Store.HarmfulRules
 	RulesErr   error
 	OnlyRules  bool // the rest was examined for the whole bucket
@@ -33,8 +35,13 @@ func (b Store) check(s subject) {
 		return
 	case b.Conditions == nil:
 		s.pass("%s can be listed and read, and supports conditional writes", b.URL)
+		if b.NoDelete {
+			s.unchecked("concurrent writes and listings: these credentials cannot delete the objects of a test", "Run `redoubt store check` with credentials that can.")
+		}
 	case errors.Is(b.Conditions, s3segments.ErrNoConditions):
 		s.advise(condition.BucketUnsafe, critical, b.Conditions.Error(), "Use an S3 service or version that supports If-None-Match on PUT.")
+	case conformance.IsViolation(b.Conditions):
+		s.advise(condition.BucketUnsafe, critical, b.Conditions.Error(), "Run `redoubt store check`, and move to a store that passes it.")
 	case errors.Is(b.Conditions, ErrNoOwner):
 		s.pass("%s can be listed", b.URL)
 		s.unchecked("conditional writes: "+b.Conditions.Error(), "Start a node: it tests conditional writes before it serves clients.")

@@ -70,7 +70,9 @@ func (s *setup) found(ctx context.Context) error {
 		return err
 	}
 	if record == nil {
-		record, err = s.newRecord(ctx)
+		if err = s.checkStore(ctx, bucket); err == nil {
+			record, err = s.newRecord(ctx)
+		}
 	} else {
 		err = s.inherit(ctx, bucket, origin)
 	}

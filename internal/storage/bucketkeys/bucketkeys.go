@@ -27,7 +27,8 @@ const (
 	Damage    = Snapshots + "_damage/" // the findings of scrubs
 	CleanUps  = "gc/"
 	Removed   = "removed/"
-	Aside     = "aside/" // each folder in it is a discarded history, laid out like a cluster
+	Aside     = "aside/"  // each folder in it is a discarded history, laid out like a cluster
+	Checks    = "checks/" // each folder in it belongs to a running conformance check; also in ServerFolder
 
 	Pair       = "pair/"
 	PairLevels = Pair + "levels/"

@@ -22,15 +22,19 @@ var (
 		Aside+anyName+`/`+anyRecord,
 		Pair+`\d+\.json`,
 		PairLevels+anyName+`/\d+`,
-		regexp.QuoteMeta(PairReport),
+		Checks+`[A-Z2-7]{26,}/.+`,
+		rolling(PairReport),
 		MirrorCatalogs+anyName,
 		MirrorStages+`.+`,
 		MirrorControl+`/`+ControlState+anyName,
 		MirrorFolder+`/`+ServerFolder+`/(`+ServerRevisions+`|`+ServerGenerations+`)`+anyName,
-		regexp.QuoteMeta(MirrorHeartbeat),
-		regexp.QuoteMeta(MirrorProfile),
+		rolling(MirrorHeartbeat),
+		rolling(MirrorProfile),
 	)
 )
+
+// rolling matches all keys of an overwritten value (package rolling).
+func rolling(first string) string { return strings.TrimSuffix(first, ".json") + `(-\d{10})?\.json` }
 
 func oneOf(patterns ...string) func() *regexp.Regexp {
 	return sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`^(` + strings.Join(patterns, "|") + `)$`) })

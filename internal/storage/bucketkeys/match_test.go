@@ -11,6 +11,7 @@ func TestOnlyOwnObjectsAreOfTheCluster(t *testing.T) {
 		{true, false, []string{
 			Segments(0) + "1-2-3.seg", DataKey(1, 2), Mirrored(0), Tombstone(3), "snapshots/_damage/0000-0000000001.json", "gc/plan.json",
 			"aside/x/recovery-0000.json", "aside/x/shards/0000/segments/a", "pair/01.json", "pair/report.json", "pair/levels/east/15",
+			"mirror/heartbeat-0000000007.json", "pair/report-0000000001.json", "checks/ABCDEFGHIJKLMNOPQRSTUVWXYZ/read/object",
 			"mirror/heartbeat.json", "mirror/profile.json", "mirror/catalog/1", "mirror/staged/a/b", "mirror/control/state/1", "mirror/_server/revisions/1",
 		}},
 		{false, false, []string{

@@ -102,7 +102,7 @@ var riskRows = []Row{
 		Area:   AreaStore,
 		Levels: []Level{{Severity: Warning, When: "The server on etcd's leader can read the bucket, but has failed to write the heartbeat for " + Span(HeartbeatGrace) + "."}},
 		Impact: "Nothing yet. The heartbeat shows that the installation is running. Without it, a rebuild or a forced recovery on machines that cannot reach these servers is not refused, " +
-			"and a server that starts from an old copy of its disk may not notice that.",
+			"and a server that starts from an old copy of its disk may not notice that. Servers that join a single one stay learners.",
 		Advice: "Allow the servers to overwrite the objects under _server/ in the bucket. Until then, do not rebuild the installation elsewhere.",
 		Steps: []string{
 			"Run `redoubt status`, which shows the object and the bucket's error.",

@@ -76,14 +76,14 @@ var storageRows = []Row{
 		Area: AreaStore,
 		Levels: []Level{
 			{Severity: Critical, When: "A lifecycle rule deletes or archives the log or snapshots. Servers read the rules every hour, if they have the permission. " +
-				"Only `redoubt doctor` finds that the object store ignores conditional writes."},
+				"Only `redoubt doctor` finds that the object store fails the quick check, for example by ignoring conditional writes."},
 			{Severity: Warning, When: "`redoubt doctor` finds that a conditional write fails, or that the store is known not to sync uploads to disk."},
 		},
 		Impact: "Nothing while the nodes keep running. Once an object is lost, a node cannot restart, and restores fail.",
 		Steps: []string{
 			"Do not restart nodes. Their memory may be the only complete copy of the data.",
 			"Remove the lifecycle rule that the message names, or limit it to another prefix. Restore the objects that it has archived.",
-			"If the store ignores conditional writes or does not sync, check any proxy in front of it, or move to a [supported store](operations.md#object-stores). If the test was denied, grant GetObject and PutObject.",
+			"If the store fails `redoubt store check` or does not sync, check any proxy in front of it, or move to a [supported store](object-stores.md#which-stores-work). If the test was denied, grant GetObject and PutObject.",
 			"For each cluster, run `redoubt verify --cluster NAME --only storage`. If objects are already missing, continue with [LogIncomplete](#logincomplete).",
 		},
 		Done:   "`redoubt doctor` prints `supports conditional writes`, and reports no lifecycle rule.",

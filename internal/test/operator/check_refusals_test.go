@@ -27,7 +27,7 @@ type state map[string]string
 
 var (
 	// Any other object counts, including kinds that are added later.
-	routineObjects  = regexp.MustCompile(`/(segments|spills|rescue|mirror|gc|_damage|_control/state|_server/heartbeats)/|/(machines|mirrored|pair/report).json|/snapshots/auto`)
+	routineObjects  = regexp.MustCompile(`/(segments|spills|rescue|mirror|gc|_damage|checks|_control/state|_server/heartbeats)/|/(machines|mirrored|pair/report)(-\d+)?.json|/snapshots/auto`)
 	mirroredObjects = regexp.MustCompile(`/(snapshots|keys)/`)
 	pairLevels      = regexp.MustCompile(`/pair/levels/[^/]+/\d+$`)
 	otherRegion     = strings.NewReplacer("east/", "west/", "west/", "east/")

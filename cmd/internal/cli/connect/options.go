@@ -88,6 +88,11 @@ func (c *Options) AddFlags(set *pflag.FlagSet) {
 // AddBackendFlags adds the flags for etcd and object storage.
 func (c *Options) AddBackendFlags(set *pflag.FlagSet) {
 	c.AddEtcdFlags(set)
+	c.AddStoreFlags(set)
+}
+
+// AddStoreFlags adds the flags for object storage.
+func (c *Options) AddStoreFlags(set *pflag.FlagSet) {
 	flags.AddSettings(set, c.Fields(), "store", "store-endpoint", "store-path-style", "store-ca", "store-encryption", "store-kms-key", "region")
 }
 

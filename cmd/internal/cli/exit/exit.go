@@ -29,6 +29,9 @@ var ErrDamage = errors.New("damage was found")
 // ErrUnhealthy means that `redoubt doctor` found a problem that requires action.
 var ErrUnhealthy = errors.New("the cluster needs attention")
 
+// ErrUnsafeStore means that `redoubt store check` found a violation.
+var ErrUnsafeStore = errors.New("the store is not safe for Redoubt")
+
 // Code returns the exit code for an error.
 func Code(err error) int {
 	var usage *usage.Error
@@ -39,7 +42,8 @@ func Code(err error) int {
 		return OK
 	case errors.As(err, &usage), errors.As(err, &invalid), errors.Is(err, dev.ErrConfig), admin.IsMisconfigured(err):
 		return Usage
-	case errors.As(err, &missing), errors.Is(err, ErrDamage), errors.Is(err, ErrUnhealthy), errors.Is(err, dev.ErrNotRunning), admin.IsMissingOrDamaged(err):
+	case errors.As(err, &missing), errors.Is(err, ErrDamage), errors.Is(err, ErrUnhealthy), errors.Is(err, ErrUnsafeStore),
+		errors.Is(err, dev.ErrNotRunning), admin.IsMissingOrDamaged(err):
 		return NotFound
 	}
 	return Failed

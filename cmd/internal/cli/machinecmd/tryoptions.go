@@ -2,8 +2,6 @@ package machinecmd
 
 import (
 	"context"
-	"crypto/rand"
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -12,6 +10,7 @@ import (
 	"github.com/redoubtdb/redoubt/internal/app/machine/home"
 	"github.com/redoubtdb/redoubt/internal/app/machine/peer"
 	"github.com/redoubtdb/redoubt/internal/storage/bucketkeys"
+	"github.com/redoubtdb/redoubt/internal/storage/conformance"
 	"github.com/redoubtdb/redoubt/s3segments"
 )
 
@@ -58,7 +57,7 @@ func optionsTrial(dir home.Dir) func(context.Context, home.State, peer.OptionsTr
 	}
 }
 
-// tryMirrorStore lists, writes, reads and deletes, as a mirror does. The store must already hold the expected clusters.
+// tryMirrorStore runs the quick conformance check. The store must already hold the expected clusters.
 func tryMirrorStore(ctx context.Context, cfg s3segments.Config, expected []string) error {
 	store, err := s3segments.OpenStore(ctx, cfg)
 	if err != nil {
@@ -74,10 +73,5 @@ func tryMirrorStore(ctx context.Context, cfg s3segments.Config, expected []strin
 			return fmt.Errorf("cluster %s uses this name, and %s has none of its data: give a new location a new name", cluster, cfg.URL)
 		}
 	}
-	key := bucketkeys.ServerFolder + "/trial-" + rand.Text()
-	if err := store.Put(ctx, key, []byte("redoubt server set\n"), s3segments.PutOptions{IfNoneMatch: true}); err != nil {
-		return err
-	}
-	_, err = store.Get(ctx, key)
-	return errors.Join(err, store.Delete(ctx, key))
+	return conformance.Verify(ctx, store.Folder(bucketkeys.ServerFolder))
 }

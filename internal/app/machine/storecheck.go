@@ -1,0 +1,24 @@
+package machine
+
+import (
+	"context"
+	"errors"
+
+	"github.com/redoubtdb/redoubt/internal/app/machine/founding"
+	"github.com/redoubtdb/redoubt/internal/app/machine/roster"
+	"github.com/redoubtdb/redoubt/internal/storage/bucketkeys"
+	"github.com/redoubtdb/redoubt/internal/storage/conformance"
+)
+
+// checkStore refuses a new installation on a store that fails the quick conformance check.
+func (s *setup) checkStore(ctx context.Context, bucket founding.Bucket) error {
+	switch err := conformance.Verify(ctx, bucket.Folder(bucketkeys.ServerFolder)); {
+	case conformance.IsViolation(err):
+		return roster.Refusef("%v.\nThis store could lose acknowledged writes. `redoubt store check` runs all checks, and docs/operating/object-stores.md lists stores that work", err)
+	case errors.Is(err, conformance.ErrNoDelete):
+		s.log.Warn("the servers cannot delete objects, so the bucket will keep growing", "err", err)
+	case err != nil:
+		return err
+	}
+	return nil
+}
