@@ -170,7 +170,7 @@ var sections = []section{
 		{Name: "log-retention-size", Kind: size, Default: "0", DevDefault: "1gb", Places: Node | DevFlag,
 			Help: "amount of log and snapshots at which the recovery window is shortened; 0 means no limit"},
 		{Name: "scrub-interval", Kind: duration, Default: "24h", Places: Node | DevFlag | Tuning,
-			Help: "time between two verifications of all snapshots and segments in the bucket and its mirrors; 0 disables them"},
+			Help: "time between two scrubs of the bucket and its mirrors, which read the newest data and a share of the rest; 0 disables them"},
 		{Name: "scrub-rate", Kind: size, Default: "8mb", Places: Node | DevFlag | Tuning,
 			Help: "maximum amount that scrubbing reads per second, for each shard and each mirror"},
 	}},

@@ -4,6 +4,7 @@
 // A Pass covers one shard in one bucket: the manifests and files of all its snapshots, its segments, the log head with
 // its spilled entries, its newest data key and its tombstone. It stores its findings in that bucket (package damage).
 // A shard's primary runs a Scrubber, a mirror scrubs its destination, and `redoubt verify` calls Shard.
+// A scheduled pass lists everything, but reads older objects only in turns (Budget).
 //
 // # Concurrent changes
 //

@@ -30,6 +30,8 @@ type Options struct {
 	Rate int64
 	// Recheck reads only what is known to be damaged or unreadable. Missing objects are still found.
 	Recheck bool
+	// Budget is nil to read everything. Missing objects are found with any.
+	Budget *Budget
 	// Repair and Progress may be nil. Progress counts bytes.
 	Repair   *Repair
 	Progress func(done, total int64)
@@ -45,6 +47,7 @@ type Pass struct {
 	// Guard fails if the bucket is no longer the caller's. It is called before every write.
 	Guard func(context.Context) error
 
+	selection
 	read        map[object]outcome
 	done, total int64
 	repaired    []damage.Finding
@@ -64,6 +67,9 @@ type Result struct {
 	Damage   []damage.Finding // that remains
 	Repaired []damage.Finding
 	Bytes    int64
+	// Unread is the bytes that the Budget has left to later passes, which continue from Rotation.
+	Unread   int64
+	Rotation Rotation
 	// NeedsSnapshot is set if the furthest snapshot, or the log after it, is damaged or unreadable.
 	NeedsSnapshot bool
 }
@@ -84,6 +90,7 @@ func (p *Pass) Run(ctx context.Context) (Result, error) {
 	if p.read == nil {
 		p.read = map[object]outcome{}
 	}
+	p.selection = selection{}
 	s, err := p.settle(ctx)
 	var failed error
 	if err == nil && p.Repair != nil {
@@ -99,7 +106,7 @@ func (p *Pass) Run(ctx context.Context) (Result, error) {
 		p.Repair.Logger.Error("cannot repair an object", "bucket", p.Store.URL(""), "shard", p.Shard, "err", failed)
 	}
 	found := slices.DeleteFunc(s.found, func(f damage.Finding) bool { return f.Kind == damage.Gap })
-	return Result{Damage: found, Repaired: p.repaired, Bytes: p.done, NeedsSnapshot: s.needsSnapshot}, nil
+	return Result{Damage: found, Repaired: p.repaired, Bytes: p.done, Unread: s.unread, Rotation: p.rotation, NeedsSnapshot: s.needsSnapshot}, nil
 }
 
 // settle surveys the shard until it has no new finding, and records the findings.
@@ -120,7 +127,7 @@ func (p *Pass) settle(ctx context.Context) (*survey, error) {
 		if err != nil {
 			return nil, err
 		}
-		if !overtaken && !slices.ContainsFunc(s.found, unconfirmed) {
+		if !s.widen() && !overtaken && !slices.ContainsFunc(s.found, unconfirmed) {
 			if err := s.record(ctx); !errors.Is(err, s3segments.ErrExists) {
 				return s, err
 			}

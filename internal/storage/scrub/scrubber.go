@@ -130,7 +130,7 @@ func (s *Scrubber) work(ctx context.Context, shard int, d *duty) error {
 		_, err = update(ctx, c.Etcd, c.Name, shard, func(st *Status) { st.Schedule, st.Since = s.Schedule, cmp.Or(st.Since, now.UTC()) })
 		return err
 	case st.Due(now) && d.retry.Ready(0, now):
-		d.pass = cmp.Or(d.pass, ownPass(c, shard, Options{Rate: s.Rate}))
+		d.pass = cmp.Or(d.pass, ownPass(c, shard, Options{Rate: s.Rate, Budget: s.Budget(1, st.Rotation)}))
 		if st, err = finish(ctx, c, d.pass); err != nil {
 			return err
 		}

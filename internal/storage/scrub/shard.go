@@ -19,8 +19,8 @@ func finish(ctx context.Context, c *clusterlog.Cluster, p *Pass) (Status, error)
 	s, err := update(ctx, c.Etcd, c.Name, p.Shard, func(s *Status) {
 		if failure != nil {
 			s.noteFailure(p.Shard, failure)
-		} else {
-			s.Note(r, p.Recheck, time.Now())
+		} else if s.Note(r, p.Recheck, time.Now()); p.Budget != nil {
+			s.Rotation = r.Rotation
 		}
 	})
 	return s, cmp.Or(failure, err)

@@ -80,7 +80,7 @@ func (s *survey) checkSnapshot(ctx context.Context, sum snapshot.Summary, part *
 		b, _, err := readManifest(ctx, s.Store, sum.Manifest)
 		return cmp.Or(err, s.pace(ctx, int64(len(b))))
 	})
-	intact = intact && part != nil && check(damage.File, part.RDB.Key, false, func() error {
+	intact = intact && part != nil && check(damage.File, part.RDB.Key, s.skipped[part.RDB.Key] && s.files[part.RDB.Key].Size != part.RDB.Size, func() error {
 		if size := s.files[part.RDB.Key].Size; size != part.RDB.Size {
 			return fmt.Errorf("%w: it has %d bytes instead of %d", errMismatch, size, part.RDB.Size)
 		}

@@ -41,9 +41,11 @@ type Schedule struct {
 type Status struct {
 	Schedule
 	Since time.Time `json:"since,omitzero"` // when it was first scheduled
-	// Verified is when the last complete pass ended, whatever it found. It read so many Bytes.
+	// Verified is when the last complete pass ended, whatever it found. It read so many Bytes, and left Unread to later ones.
 	Verified time.Time `json:"verified,omitzero"`
 	Bytes    int64     `json:"bytes"`
+	Unread   int64     `json:"unread_bytes,omitempty"`
+	Rotation Rotation  `json:"rotation,omitzero"`
 	// Damage is what is not repaired, the critical findings first.
 	Damage        []damage.Finding `json:"damage,omitempty"`
 	NeedsSnapshot bool             `json:"needs_snapshot,omitempty"`
@@ -87,7 +89,7 @@ func (s *Status) Note(r Result, recheck bool, now time.Time) {
 		}
 	}
 	if s.Damage, s.NeedsSnapshot, s.Error = listed, r.NeedsSnapshot, ""; !recheck {
-		s.Verified, s.Bytes = now.UTC(), r.Bytes
+		s.Verified, s.Bytes, s.Unread = now.UTC(), r.Bytes, r.Unread
 	}
 }
 

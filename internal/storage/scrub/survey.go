@@ -24,6 +24,7 @@ type survey struct {
 	files     damage.Listing // under snapshots/
 	segments  []s3segments.SegmentInfo
 	recorded  []damage.Finding
+	unread    int64 // bytes
 
 	found         []damage.Finding
 	bases         []base
@@ -65,13 +66,7 @@ func (s *survey) list(ctx context.Context) (err error) {
 	if s.files, err = damage.List(ctx, s.Store, bucketkeys.Snapshots); err != nil {
 		return err
 	}
-	s.total = 0
-	for _, i := range s.segments {
-		s.total += i.Size
-	}
-	for _, sum := range s.snapshots {
-		s.total += s.files[bucketkeys.SnapshotFile(sum.Name, s.Shard)].Size
-	}
+	s.choose()
 	s.recorded, err = s.files.Findings(ctx, s.Store, s.Shard)
 	return err
 }
@@ -85,7 +80,7 @@ func (s *survey) add(f damage.Finding) {
 // unreadable object a second time. suspect says that a finding is recorded.
 func (s *survey) examine(o object, suspect bool, read func() error) (problem, error) {
 	last, done := s.read[o]
-	if done && !last.provisional || !done && (s.Recheck || s.confirming) && !suspect {
+	if done && !last.provisional || !done && (s.Recheck || s.skipped[o.key] || s.confirming && !s.added[o.key]) && !suspect {
 		return last.problem, nil
 	}
 	problem, err := problemOf(read())

@@ -13,6 +13,9 @@ func ScrubRows(label string, s scrub.Status, now time.Time) [][2]string {
 	if !s.Verified.IsZero() {
 		text = "verified " + output.Age(s.Verified, now) + ", " + output.Size(s.Bytes)
 	}
+	if s.Unread > 0 {
+		text += " of " + output.Size(s.Bytes+s.Unread)
+	}
 	if s.Overdue(now) {
 		text += "; overdue"
 	}

@@ -21,6 +21,8 @@ type ScrubStatus struct {
 	Request int64 `json:"request,omitempty"`
 	// Reading is how many bytes the running pass has read.
 	Reading int64 `json:"reading,omitempty"`
+	// Rotations has the shards that are too large for one scheduled pass. It is replaced, never changed.
+	Rotations map[int]scrub.Rotation `json:"rotations,omitempty"`
 }
 
 // answered is Request, or -1 for nil.
@@ -57,21 +59,25 @@ func (s *scrubber) step(ctx context.Context) error {
 	st.Schedule = scheduleOf(records)
 	s.show(st)
 	o, now := scrub.Options{Rate: st.Rate}, time.Now()
+	var rotations map[int]scrub.Rotation
 	switch {
 	case records.Request > st.Request:
 		o.Rate, s.passes = 0, nil
 	case st.Due(now) && s.retry.Ready(0, now):
+		rotations = map[int]scrub.Rotation{}
 	case len(st.Damage) > 0 && s.passes == nil && s.recheck.Ready(st.Found, now):
 		o.Recheck = true
 	default:
 		return nil
 	}
-	r, err := s.scrub(ctx, o, st)
+	r, err := s.scrub(ctx, o, st, rotations)
 	if st.Request = records.Request; err != nil {
 		st.Error = err.Error()
 	} else {
 		st.Note(r, o.Recheck, time.Now())
-		s.retry = scrub.Backoff{}
+		if s.retry = (scrub.Backoff{}); rotations != nil {
+			st.Rotations = rotations
+		}
 	}
 	if err == nil || !st.Due(now) || o.Recheck {
 		s.passes = nil
@@ -108,7 +114,8 @@ func (s *scrubber) current(ctx context.Context, request int64) (ScrubStatus, err
 	return ScrubStatus{Status: scrub.Status{Since: time.Now().UTC()}, Request: request}, err
 }
 
-func (s *scrubber) scrub(ctx context.Context, o scrub.Options, st ScrubStatus) (sum scrub.Result, _ error) {
+// scrub passes over all shards. Unless rotations is nil, it keeps to a budget, and stores there where the next pass continues.
+func (s *scrubber) scrub(ctx context.Context, o scrub.Options, st ScrubStatus, rotations map[int]scrub.Rotation) (sum scrub.Result, _ error) {
 	cat, err := s.catalog(ctx)
 	if err != nil || !cat.Filled {
 		return sum, cmp.Or(err, errors.New("the first copy is incomplete"))
@@ -132,7 +139,10 @@ func (s *scrubber) scrub(ctx context.Context, o scrub.Options, st ScrubStatus) (
 		n := entry.Number
 		p := cmp.Or(s.passes[n], &scrub.Pass{Store: s.To, Shard: n, Guard: s.checkFence})
 		p.Expect = func(ctx context.Context) (scrub.Expected, error) { return s.expect(ctx, n, layout.Removed(n)) }
-		p.Options, s.passes[n] = o, p
+		if p.Options, s.passes[n] = o, p; rotations != nil {
+			p.Budget = st.Budget(len(layout.Shards()), st.Rotations[n])
+			p.Budget.Metered = true
+		}
 		r, err := p.Run(ctx)
 		if err != nil {
 			return sum, err
@@ -141,6 +151,9 @@ func (s *scrubber) scrub(ctx context.Context, o scrub.Options, st ScrubStatus) (
 			s.log.Error("scrubbing has found damage in the mirror", "damage", f.String(), "critical", f.Critical)
 		}
 		sum.Damage, sum.Repaired, sum.Bytes = append(sum.Damage, r.Damage...), append(sum.Repaired, r.Repaired...), sum.Bytes+r.Bytes
+		if sum.Unread += r.Unread; r.Rotation != (scrub.Rotation{}) {
+			rotations[n] = r.Rotation
+		}
 	}
 	return sum, nil
 }

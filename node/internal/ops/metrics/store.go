@@ -10,10 +10,11 @@ import (
 
 // storeMetrics are the Prometheus metrics of a process's object store.
 type storeMetrics struct {
-	requests    *prometheus.HistogramVec
-	errors      *prometheus.CounterVec
-	sealSeconds prometheus.Histogram
-	sealedBytes prometheus.Counter
+	requests       *prometheus.HistogramVec
+	errors         *prometheus.CounterVec
+	sent, received prometheus.Counter
+	sealSeconds    prometheus.Histogram
+	sealedBytes    prometheus.Counter
 }
 
 // NewStore registers the metrics of an object store; its result goes into
@@ -26,7 +27,9 @@ func NewStore(r prometheus.Registerer) s3segments.Observer {
 		sealSeconds: prometheus.NewHistogram(prometheus.HistogramOpts{Namespace: namespace, Name: "seal_seconds", Help: "Time from building a segment to the head being trimmed.", Buckets: buckets}),
 		sealedBytes: prometheus.NewCounter(prometheus.CounterOpts{Namespace: namespace, Name: "sealed_bytes_total", Help: "Bytes of segments uploaded."}),
 	}
-	r.MustRegister(m.requests, m.errors, m.sealSeconds, m.sealedBytes)
+	transferred := prometheus.NewCounterVec(prometheus.CounterOpts{Namespace: namespace, Name: "s3_transferred_bytes_total", Help: "Bytes of objects sent to or received from object storage."}, []string{"direction"})
+	m.sent, m.received = transferred.WithLabelValues("sent"), transferred.WithLabelValues("received")
+	r.MustRegister(m.requests, m.errors, transferred, m.sealSeconds, m.sealedBytes)
 	return m
 }
 
@@ -36,6 +39,12 @@ func (m *storeMetrics) Request(op string, d time.Duration, err error) {
 	if err != nil {
 		m.errors.WithLabelValues(op).Inc()
 	}
+}
+
+// Transferred implements s3segments.ByteObserver.
+func (m *storeMetrics) Transferred(_ string, sent, received int64) {
+	m.sent.Add(float64(sent))
+	m.received.Add(float64(received))
 }
 
 // Sealed observes a segment.
