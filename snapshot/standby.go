@@ -12,10 +12,11 @@ import (
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/base/moment"
 	"github.com/redoubtdb/redoubt/internal/storage/bucketkeys"
+	"github.com/redoubtdb/redoubt/internal/storage/rolling"
 	"github.com/redoubtdb/redoubt/s3segments"
 )
 
-// MirrorHeartbeatKey is the object in which a mirror reports how far it has copied.
+// MirrorHeartbeatKey is the first of the objects in which a mirror reports how far it has copied.
 const MirrorHeartbeatKey = bucketkeys.MirrorHeartbeat
 
 // ErrNotMirrored reports a point in time that a standby is not known to have reached.
@@ -44,7 +45,7 @@ func (l *shardLog) mirroredUntil(ctx context.Context, last uint64) (none time.Ti
 		AsOf time.Time      `json:"as_of"`
 		Ends map[int]uint64 `json:"ends"`
 	}
-	b, err := l.repo.store.Get(ctx, MirrorHeartbeatKey)
+	b, err := rolling.Read(ctx, l.repo.store, MirrorHeartbeatKey)
 	if errors.Is(err, s3segments.ErrNotFound) {
 		return none, nil
 	} else if err == nil {

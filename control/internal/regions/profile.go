@@ -18,11 +18,12 @@ import (
 	"github.com/redoubtdb/redoubt/internal/storage/clusterlog"
 	"github.com/redoubtdb/redoubt/internal/storage/region/pairing"
 	"github.com/redoubtdb/redoubt/internal/storage/region/pairing/pairstore"
+	"github.com/redoubtdb/redoubt/internal/storage/rolling"
 	"github.com/redoubtdb/redoubt/s3segments"
 )
 
 const (
-	// profileKey is the object in which a paired region describes itself, in its own bucket. It is overwritten.
+	// profileKey is the object in which a paired region describes itself, in its own bucket. It is overwritten (package rolling).
 	profileKey = bucketkeys.MirrorProfile
 	caPurpose  = "region's CA"
 
@@ -89,7 +90,7 @@ func (x *exchange) readPeer(ctx context.Context, record *pairing.Record) (profil
 
 // fetchProfile reads the other region's profile. A new standby has none yet, but the records show its version.
 func fetchProfile(ctx context.Context, other *s3segments.Store, own *pairing.Record) (p profile, _ error) {
-	b, err := other.Get(ctx, profileKey)
+	b, err := rolling.Read(ctx, other, profileKey)
 	if errors.Is(err, s3segments.ErrNotFound) {
 		peer, err := pairstore.Latest(ctx, other)
 		return profile{Decrypts: own.PairedIn > 0 && (!own.PairedWith(peer) || peer.PairedIn > 0)}, err
@@ -165,7 +166,8 @@ func (x *exchange) publish(ctx context.Context, record *pairing.Record) error {
 	}
 	b, err := json.Marshal(p)
 	if err == nil {
-		err = x.own.Store.Put(ctx, profileKey, b, s3segments.PutOptions{})
+		o := rolling.Options{Policy: pairstore.RollingPolicy(x.own.Etcd, x.own.Name, rolling.Policy{})}
+		err = rolling.NewWriter(x.own.Store, profileKey, o).Write(ctx, b)
 	}
 	if err == nil {
 		x.published = state

@@ -68,7 +68,7 @@ func (s *Service) configured(ctx context.Context, c *spec.Cluster, use func(regi
 	}
 	defer own.Close()
 	cfg := region.Config{Cluster: s.history(ctx, own, c.Name)}
-	cfg.Mirror.TempDir, cfg.Mirror.Retention = s.TempDir, mirror.DefaultRetention
+	cfg.Mirror.TempDir, cfg.Mirror.Retention, cfg.Mirror.CheckStore = s.TempDir, mirror.DefaultRetention, true
 	cfg.Mirror.Extra = func(ctx context.Context) (map[string]string, error) { return s.heritage(ctx, c.Name) }
 	cfg.Protected = func(ctx context.Context) (bool, error) {
 		now, _, err := s.resource(ctx, c.Name)

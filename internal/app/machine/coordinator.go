@@ -174,6 +174,7 @@ func (c coordinator) heartbeat(report func(error)) func(context.Context) error {
 	return func(ctx context.Context) error {
 		if !leads(ctx, c.local) {
 			saved = roster.View{}
+			c.hints.yield()
 			report(nil)
 			return nil
 		}

@@ -28,6 +28,7 @@ type hintCache struct {
 	last    atomic.Pointer[founding.Hints]
 	failure atomic.Pointer[error]
 	beating sync.Mutex // an earlier heartbeat must not overwrite a later one
+	beater  founding.Beater
 }
 
 // get returns the last hints, or why there are none yet.
@@ -87,5 +88,12 @@ func (h *hintCache) beat(ctx context.Context, v roster.View, leader roster.Machi
 		return notAdvanced
 	}
 	// A full disk does not silence a quorum that still works.
-	return errors.Join(notAdvanced, h.bucket.Beat(ctx, v, h.clock.Known()))
+	return errors.Join(notAdvanced, h.beater.Beat(ctx, h.bucket, v, h.clock.Known()))
+}
+
+// yield notes that another machine leads, and may continue the heartbeat under another key.
+func (h *hintCache) yield() {
+	h.beating.Lock()
+	defer h.beating.Unlock()
+	h.beater = founding.Beater{}
 }

@@ -60,12 +60,12 @@ func TestHeartbeatRefusesATakeover(t *testing.T) {
 	bucket, err := founding.Open(t.Context(), s3segments.Config{URL: s3.URL("prod"), Endpoint: s3.Endpoint, Region: s3.Region, PathStyle: true, AccessKey: s3.AccessKey, SecretKey: s3.SecretKey})
 	must(t, err)
 	defer bucket.Close()
-	must(t, bucket.Beat(t.Context(), voters(1, "a b c"), nil))
+	must(t, new(founding.Beater).Beat(t.Context(), bucket, voters(1, "a b c"), nil))
 	first, err := bucket.Heartbeats(t.Context())
 	must(t, err)
 	check := livenessCheck{first, time.Now().Add(-watchTime)}
 	must(t, check.run(t.Context(), bucket, answering("c"), 0))
-	must(t, bucket.Beat(t.Context(), voters(1, "a b c"), nil))
+	must(t, new(founding.Beater).Beat(t.Context(), bucket, voters(1, "a b c"), nil))
 	if err := check.run(t.Context(), bucket, answering("c"), 0); !roster.IsRefusal(err) || !strings.Contains(err.Error(), "among a (127.0.0.1), b (127.0.0.1), and") {
 		t.Errorf("got %v", err)
 	}
@@ -82,14 +82,14 @@ func TestStaleCopyIsRefusedWithoutThePresentEndpoint(t *testing.T) {
 	s := &supervisor{self: v.Machines[0], bucket: open("revoked"), etcd: stores.StartEtcd(t, 1, stores.EtcdOptions{}).Client(t)}
 	s.saved.Store(&home.State{View: v})
 	other, shared := open(s3.SecretKey), home.Shared{StoreEndpoint: s3.Endpoint}
-	must(t, other.Beat(ctx, v, nil))
+	must(t, new(founding.Beater).Beat(ctx, other, v, nil))
 	for _, why := range []string{"neither", "a copy"} {
 		if err := s.checkSameBucket(ctx, other, shared); !roster.IsRefusal(err) || !strings.Contains(err.Error(), why) {
 			t.Errorf("got %v, want %q", err, why)
 		}
 		must(t, roster.RecordHeartbeat(ctx, s.etcd, time.Now()))
 	}
-	must(t, other.Beat(ctx, v, nil))
+	must(t, new(founding.Beater).Beat(ctx, other, v, nil))
 	must(t, s.checkSameBucket(ctx, other, shared))
 }
 

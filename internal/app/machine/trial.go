@@ -76,8 +76,7 @@ func (t trial) tryBucket(ctx context.Context) rolemove.Result {
 }
 
 func (s *supervisor) readBucket(ctx context.Context) error {
-	_, err := s.bucket.Machines(ctx)
-	return err
+	return s.bucket.Probe(ctx, s.state().View.Generation)
 }
 
 // answerTrial handles peer.Trial.

@@ -37,7 +37,7 @@ func readReport(ctx context.Context, cfg Config, own *pairing.Record) (*fitness.
 		return nil, err
 	}
 	members := topology.Members()
-	r := &fitness.Report{Cluster: c.Name, Region: own.Region, Record: own.Number, Time: time.Now().UTC(), Shards: make([]fitness.Shard, len(members))}
+	r := &fitness.Report{Cluster: c.Name, Region: own.Region, Record: own.Number, Time: time.Now().UTC(), Shards: make([]fitness.Shard, len(members)), Rolling: true}
 	r.Protected, r.Endpoint = readManaged(ctx, cfg, own)
 	if topology != nil {
 		slots, err := c.Fence.Slots(ctx)

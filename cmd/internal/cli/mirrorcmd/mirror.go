@@ -51,7 +51,7 @@ func New() *cobra.Command {
   redoubt mirror --to s3://backup/dev --to-endpoint https://s3.example.com --to-profile backup --once`,
 		Args: usage.NoArgs,
 	}
-	o := &options{config: mirror.Config{Retention: mirror.DefaultRetention}}
+	o := &options{config: mirror.Config{Retention: mirror.DefaultRetention, CheckStore: true}}
 	o.addFlags(cmd.Flags())
 	t := target.AddFlags(cmd)
 	t.Sources.Names = append(t.Sources.Names, "log-level", "log-format", "keep", "backup-retention", "temp-dir", flags.Retention)

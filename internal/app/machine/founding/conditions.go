@@ -11,7 +11,7 @@ import (
 // CheckConditions writes a generation's record again, unchanged, and expects the bucket to reject that.
 // Errors include s3segments.ErrNoConditions.
 func (b Bucket) CheckConditions(ctx context.Context, generation int) error {
-	key := fmt.Sprintf("%s%010d.json", generations, generation)
+	key := recordKey(generation)
 	body, err := b.Get(ctx, key)
 	if err != nil {
 		return err

@@ -6,6 +6,8 @@
 //	_server/machines.json         the machines, as a hint for finding them; overwritten
 //	_server/heartbeats/<n>.json   a generation's last Heartbeat; overwritten
 //	_server/addresses/<id>.json   where a machine has last moved to; overwritten
+//
+// The overwritten ones continue under numbered keys (package rolling).
 package founding
 
 import (
@@ -21,6 +23,7 @@ import (
 	"github.com/redoubtdb/redoubt/internal/app/machine/roster"
 	"github.com/redoubtdb/redoubt/internal/crypto/masterkey"
 	"github.com/redoubtdb/redoubt/internal/storage/bucketkeys"
+	"github.com/redoubtdb/redoubt/internal/storage/rolling"
 	"github.com/redoubtdb/redoubt/s3segments"
 )
 
@@ -114,10 +117,20 @@ func (b Bucket) Latest(ctx context.Context) (*Record, error) {
 	return &r, nil
 }
 
+func recordKey(generation int) string { return fmt.Sprintf("%s%010d.json", generations, generation) }
+
+// Probe checks that the bucket can be read, with one request of the cheapest kind.
+func (b Bucket) Probe(ctx context.Context, generation int) error {
+	if _, err := b.Get(ctx, recordKey(generation)); !errors.Is(err, s3segments.ErrNotFound) {
+		return err
+	}
+	return nil
+}
+
 // Claim writes the record that follows r, with a new founder. Of several machines that try, one succeeds.
 func (b Bucket) Claim(ctx context.Context, r Record, founder roster.Machine) (*Record, error) {
 	r.Format, r.Generation, r.Founder, r.Founded = format, r.Generation+1, founder, time.Now().UTC()
-	err := b.write(ctx, fmt.Sprintf("%s%010d.json", generations, r.Generation), r, s3segments.PutOptions{IfNoneMatch: true})
+	err := b.write(ctx, recordKey(r.Generation), r, s3segments.PutOptions{IfNoneMatch: true})
 	if errors.Is(err, s3segments.ErrExists) {
 		return nil, roster.Refusef("another machine has just started an etcd for %s: only one machine may do that, and the others join it", b.URL(""))
 	}
@@ -131,16 +144,24 @@ type machineList struct {
 
 // Machines returns what SaveMachines has last written, if anything.
 func (b Bucket) Machines(ctx context.Context) ([]roster.Machine, error) {
-	var list machineList
-	if err := b.read(ctx, machinesKey, &list); err != nil && !errors.Is(err, s3segments.ErrNotFound) {
+	l, err := rolling.List(ctx, b.Store, strings.TrimSuffix(machinesKey, ".json"))
+	if err != nil {
 		return nil, err
 	}
-	return list.Machines, nil
+	return b.machinesIn(ctx, l)
+}
+
+func (b Bucket) machinesIn(ctx context.Context, l rolling.Listing) ([]roster.Machine, error) {
+	found, err := readAll[machineList](ctx, b, l, machinesKey)
+	if len(found) == 0 {
+		return nil, err
+	}
+	return found[0].Machines, nil
 }
 
 // SaveMachines replaces the list of machines.
 func (b Bucket) SaveMachines(ctx context.Context, all []roster.Machine) error {
-	return b.write(ctx, machinesKey, machineList{format, all}, s3segments.PutOptions{})
+	return overwrite(ctx, b.writer(machinesKey), machineList{format, all})
 }
 
 func (b Bucket) read(ctx context.Context, key string, v any) error {
@@ -148,6 +169,10 @@ func (b Bucket) read(ctx context.Context, key string, v any) error {
 	if err != nil {
 		return err
 	}
+	return b.decode(key, body, v)
+}
+
+func (b Bucket) decode(key string, body []byte, v any) error {
 	if err := json.Unmarshal(body, v); err != nil {
 		return fmt.Errorf("%s is damaged: %w", b.URL(key), err)
 	}
@@ -160,4 +185,16 @@ func (b Bucket) write(ctx context.Context, key string, v any, o s3segments.PutOp
 		return err
 	}
 	return b.Put(ctx, key, body, o)
+}
+
+func (b Bucket) writer(name string) *rolling.Writer {
+	return rolling.NewWriter(b.Store, name, rolling.Options{})
+}
+
+func overwrite(ctx context.Context, w *rolling.Writer, v any) error {
+	body, err := json.Marshal(v)
+	if err != nil {
+		return err
+	}
+	return w.Write(ctx, body)
 }

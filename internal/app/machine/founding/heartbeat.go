@@ -4,9 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/redoubtdb/redoubt/internal/app/machine/roster"
+	"github.com/redoubtdb/redoubt/internal/storage/bucketkeys"
+	"github.com/redoubtdb/redoubt/internal/storage/rolling"
 	"github.com/redoubtdb/redoubt/s3segments"
 )
 
@@ -35,14 +38,31 @@ func (all Heartbeats) Established() (generation int) {
 	return generation
 }
 
+// Beater writes one machine's heartbeats. The zero value is ready for a new term as leader, and for one goroutine.
+type Beater struct {
+	generation int
+	writer     *rolling.Writer
+}
+
 // Beat replaces the heartbeat of v's generation.
-func (b Bucket) Beat(ctx context.Context, v roster.View, c roster.Clock) error {
-	return b.write(ctx, fmt.Sprintf("%s%010d.json", heartbeats, v.Generation), Heartbeat{format, time.Now().UTC(), v, c}, s3segments.PutOptions{})
+func (h *Beater) Beat(ctx context.Context, b Bucket, v roster.View, c roster.Clock) error {
+	if h.writer == nil || h.generation != v.Generation {
+		h.generation, h.writer = v.Generation, b.writer(fmt.Sprintf("%s%010d.json", heartbeats, v.Generation))
+	}
+	return overwrite(ctx, h.writer, Heartbeat{format, time.Now().UTC(), v, c})
 }
 
 // Heartbeats reads all heartbeats.
 func (b Bucket) Heartbeats(ctx context.Context) (Heartbeats, error) {
-	list, err := readAll[Heartbeat](ctx, b, heartbeats)
+	l, err := rolling.List(ctx, b.Store, heartbeats)
+	if err != nil {
+		return nil, err
+	}
+	return b.heartbeatsIn(ctx, l)
+}
+
+func (b Bucket) heartbeatsIn(ctx context.Context, l rolling.Listing) (Heartbeats, error) {
+	list, err := readAll[Heartbeat](ctx, b, l, heartbeats)
 	all := Heartbeats{}
 	for _, h := range list {
 		all[h.View.Generation] = h
@@ -52,7 +72,7 @@ func (b Bucket) Heartbeats(ctx context.Context) (Heartbeats, error) {
 
 // Announce publishes a machine's new address, so that machines find each other if all addresses change at once.
 func (b Bucket) Announce(ctx context.Context, m roster.Machine) error {
-	return b.write(ctx, addresses+m.ID+".json", m, s3segments.PutOptions{})
+	return overwrite(ctx, b.writer(addresses+m.ID+".json"), m)
 }
 
 // Hints is what the bucket knows about the machines. Any of it may be outdated.
@@ -64,24 +84,32 @@ type Hints struct {
 
 // Hints reads the hints.
 func (b Bucket) Hints(ctx context.Context) (h Hints, err error) {
-	if h.Heartbeats, err = b.Heartbeats(ctx); err != nil {
+	l, err := rolling.List(ctx, b.Store, bucketkeys.ServerFolder+"/")
+	if err != nil {
 		return h, err
 	}
-	if h.Machines, err = b.Machines(ctx); err != nil {
+	if h.Heartbeats, err = b.heartbeatsIn(ctx, l); err != nil {
 		return h, err
 	}
-	h.Moved, err = readAll[roster.Machine](ctx, b, addresses)
+	if h.Machines, err = b.machinesIn(ctx, l); err != nil {
+		return h, err
+	}
+	h.Moved, err = readAll[roster.Machine](ctx, b, l, addresses)
 	return h, err
 }
 
-func readAll[T any](ctx context.Context, b Bucket, prefix string) (all []T, err error) {
-	var keys []string
-	if err := b.List(ctx, prefix, func(o s3segments.ObjectInfo) error { keys = append(keys, o.Key); return nil }); err != nil {
-		return nil, err
-	}
-	for _, key := range keys {
+// readAll reads the listed values whose names have a prefix.
+func readAll[T any](ctx context.Context, b Bucket, l rolling.Listing, prefix string) (all []T, _ error) {
+	for _, name := range l.Names {
+		if !strings.HasPrefix(name, prefix) {
+			continue
+		}
 		var v T
-		if err := b.read(ctx, key, &v); err == nil {
+		body, err := l.Read(ctx, name)
+		if err == nil {
+			err = b.decode(name, body, &v)
+		}
+		if err == nil {
 			all = append(all, v)
 		} else if !errors.Is(err, s3segments.ErrNotFound) {
 			return nil, err

@@ -13,6 +13,7 @@ import (
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/slot"
 	"github.com/redoubtdb/redoubt/internal/storage/clusterlog"
+	"github.com/redoubtdb/redoubt/internal/storage/rolling"
 	"github.com/redoubtdb/redoubt/s3segments"
 )
 
@@ -35,6 +36,7 @@ type Applier struct {
 	journal *journal
 	applied uint64 // number of the last catalog that was applied completely
 	heard   time.Time
+	beats   rolling.Poller
 }
 
 // Apply applies the newest catalog if it is Filled, and returns it in any case. The result is nil if there is none.
@@ -168,7 +170,7 @@ func (a *Applier) relayHeartbeat(ctx context.Context, w *writer, term uint64) er
 	if time.Since(a.heard) < heartbeatEvery/2 {
 		return nil
 	}
-	s, err := ReadHeartbeat(ctx, a.Local.Store)
+	s, err := pollHeartbeat(ctx, a.Local.Store, &a.beats)
 	if a.heard = time.Now(); s == nil || s.Term != term || term == 0 {
 		return err
 	}

@@ -48,6 +48,8 @@ type Config struct {
 	Retention Retention
 	// TempDir holds one file of a snapshot at a time. Empty: the system's temporary directory.
 	TempDir string
+	// CheckStore requires a new destination to pass the quick conformance check.
+	CheckStore bool
 }
 
 // Copier copies one cluster to one bucket. It is safe for concurrent use.
@@ -65,26 +67,28 @@ func New(cfg Config) *Copier {
 	cfg.Retention = cmp.Or(cfg.Retention, DefaultRetention)
 	d := &destination{
 		Config: cfg, journal: openJournal(cfg.To), repo: snapshot.Open(cfg.To, cfg.Source.Name, snapshot.Options{}),
-		log: cfg.Source.Logger.With("mirror", cfg.To.URL("")),
+		log: cfg.Source.Logger.With("mirror", cfg.To.URL("")), checked: storeCheck{turn: make(turn, 1)},
 	}
 	logs := &logCopier{destination: d, turn: make(turn, 1), baseTurn: make(turn, 1)}
 	scrubs := &scrubber{destination: d, logs: logs}
 	return &Copier{
 		dest: d, logs: logs, scrubber: scrubs, control: &controlCopier{destination: d},
 		snapshots: &snapshotCopier{destination: d, logs: logs, turn: make(turn, 1), source: cfg.Source.Snapshots.Catalog()},
-		reporter:  &reporter{destination: d, logs: logs, scrubs: scrubs, started: time.Now().UTC(), failures: map[string]string{}},
+		reporter:  &reporter{destination: d, logs: logs, scrubs: scrubs, beats: newHeartbeatWriter(cfg), started: time.Now().UTC(), failures: map[string]string{}},
 	}
 }
 
-// Check reports whether the cluster can be mirrored to the destination, and writes nothing.
+// Check reports whether the cluster can be mirrored to the destination, and leaves it unchanged.
 // Errors: ErrOtherHistory, ErrFenced, ErrRegionalKey.
 func (c *Copier) Check(ctx context.Context) error {
 	cat, err := c.dest.journal.read(ctx, 0)
 	if err != nil {
 		return err
 	}
-	_, err = c.dest.admit(ctx, cat)
-	return err
+	if _, err := c.dest.admit(ctx, cat); err != nil {
+		return err
+	}
+	return c.dest.checkStore(ctx, cat)
 }
 
 // Flush returns nil once the destination has the settings, and everything that was sealed before the call. It waits for

@@ -38,6 +38,7 @@ type destination struct {
 	repo    *snapshot.Repo
 	log     *slog.Logger
 	source  atomic.Value // Catalog.Source, once it is known
+	checked storeCheck
 
 	keyless   atomic.Int64 // when the source was last seen without a data key, in Unix seconds
 	usersLost atomic.Bool  // that has been logged
@@ -194,6 +195,9 @@ func (d *destination) update(ctx context.Context, maxAge time.Duration, change f
 			d.source.Store(source)
 		}
 		if err := mayWrite(*c, source, d.Term); err != nil {
+			return err
+		}
+		if err := d.checkStore(ctx, *c); err != nil {
 			return err
 		}
 		if begins && (c.Number == 0 || c.Closed) {

@@ -9,7 +9,7 @@
 //	shards/<nnnn>/mirrored.json     marks the shard's folder, as owners do at the source
 //	mirror/catalog/<number>         JSON Catalog, written once; only the highest number counts
 //	mirror/staged/<id>/             objects that bridge a gap, until all of them have arrived
-//	mirror/heartbeat.json           JSON Heartbeat, overwritten
+//	mirror/heartbeat.json           JSON Heartbeat, overwritten and continued under numbered keys (package rolling)
 //	mirror/profile.json             written by the bucket's own control plane; see control/internal/regions
 //	mirror/control/state/<number>   the control plane's state, apart from that of a control plane at the destination
 //	mirror/_server/                 the generations and revisions of the source's servers, in a plain mirror

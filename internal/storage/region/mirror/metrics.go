@@ -22,6 +22,8 @@ var (
 		"1 while the mirror reports an error, or has stopped reporting.", []string{"cluster", "destination"}, nil)
 	damagedDesc = prometheus.NewDesc("redoubt_mirror_scrub_damaged",
 		"Damaged, missing or unreadable objects and runs of entries in the mirror that are not repaired.", []string{"cluster", "destination"}, nil)
+	bytesDesc = prometheus.NewDesc("redoubt_mirror_transferred_bytes_total",
+		"Bytes of objects that the mirror has sent to its destination, or received from it for scrubs and clean-ups.", []string{"cluster", "destination", "direction"}, nil)
 	unfitDesc = prometheus.NewDesc("redoubt_standby_unfit",
 		"1 while the cluster's standby cannot take over (severity unfit), or could not be checked (unknown).", []string{"cluster", "severity"}, nil)
 	overdueDesc = prometheus.NewDesc("redoubt_mirror_scrub_overdue",
@@ -43,6 +45,7 @@ func (*collector) Describe(ch chan<- *prometheus.Desc) {
 	ch <- failingDesc
 	ch <- damagedDesc
 	ch <- overdueDesc
+	ch <- bytesDesc
 	ch <- unfitDesc
 }
 
@@ -71,6 +74,8 @@ func (c *collector) Collect(ch chan<- prometheus.Metric) {
 			}
 			ch <- prometheus.MustNewConstMetric(damagedDesc, prometheus.GaugeValue, float64(len(scrubbed.Damage)), cluster, s.Destination)
 			ch <- prometheus.MustNewConstMetric(overdueDesc, prometheus.GaugeValue, overdue, cluster, s.Destination)
+			ch <- prometheus.MustNewConstMetric(bytesDesc, prometheus.CounterValue, float64(s.Sent), cluster, s.Destination, "sent")
+			ch <- prometheus.MustNewConstMetric(bytesDesc, prometheus.CounterValue, float64(s.Received), cluster, s.Destination, "received")
 		}
 	}
 }

@@ -11,7 +11,7 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
-	"github.com/redoubtdb/redoubt/s3segments"
+	"github.com/redoubtdb/redoubt/internal/storage/rolling"
 )
 
 // reporter stores a copier's Status in etcd and in the destination.
@@ -19,6 +19,7 @@ type reporter struct {
 	*destination
 	logs    *logCopier
 	scrubs  *scrubber
+	beats   *rolling.Writer
 	started time.Time
 
 	mu        sync.Mutex
@@ -45,6 +46,7 @@ func (r *reporter) note(task string, err error) {
 func (r *reporter) status(ctx context.Context) (s Status, earlier []Status, err error) {
 	earlier, err = Statuses(ctx, r.Source.Etcd, r.Source.Name)
 	s = Status{Destination: r.To.URL(""), Term: r.Term, Started: r.started, Reported: time.Now().UTC(), Error: r.failure(), Scrub: r.scrubs.status.Load()}
+	s.Sent, s.Received = r.To.Transferred()
 	if reached := r.logs.reached.Load(); reached != nil {
 		s.AsOf = reached.asOf.UTC()
 	}
@@ -80,7 +82,7 @@ func (r *reporter) beat(ctx context.Context) error {
 	if reached := r.logs.reached.Load(); reached != nil {
 		beat.Ends = reached.ends
 	}
-	return r.To.Put(ctx, heartbeatKey, encode(beat), s3segments.PutOptions{})
+	return r.beats.Write(ctx, encode(beat))
 }
 
 func (r *reporter) publishIfDue(ctx context.Context) error {

@@ -3,19 +3,14 @@ package mirror
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"net/url"
 	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
-
-	"github.com/redoubtdb/redoubt/s3segments"
-	"github.com/redoubtdb/redoubt/snapshot"
 )
 
 const (
-	heartbeatKey = snapshot.MirrorHeartbeatKey
 	// silentAfter is the age of a Status at which its copier counts as stopped or cut off.
 	silentAfter = 4 * heartbeatEvery
 	// pairID is the key of a pair's Status, in either direction.
@@ -34,6 +29,9 @@ type Status struct {
 	Error string    `json:"error,omitempty"`
 	// Scrub is nil if the copier does not scrub.
 	Scrub *ScrubStatus `json:"scrub,omitempty"`
+	// Sent and Received are the bytes of objects that the copier's process has exchanged with the destination.
+	Sent     int64 `json:"sent_bytes,omitempty"`
+	Received int64 `json:"received_bytes,omitempty"`
 }
 
 // Silent reports whether the copier has stopped reporting.
@@ -89,29 +87,4 @@ func (s Status) key(cluster string) string {
 		return statusKey(cluster, pairID)
 	}
 	return statusKey(cluster, s.Destination)
-}
-
-// Heartbeat is a Status as the destination stores it. Package snapshot reads AsOf and Ends.
-type Heartbeat struct {
-	Status
-	// Ends has the last entry that was copied of each shard, once the copier has completed a round. AsOf holds only
-	// while the destination still has those entries.
-	Ends map[int]uint64 `json:"ends,omitempty"`
-	// Tails has each shard's last entry in the source's etcd, as far as that is known.
-	Tails map[int]uint64 `json:"tails,omitempty"`
-}
-
-// ReadHeartbeat returns the last report that has reached a bucket, or nil.
-func ReadHeartbeat(ctx context.Context, store *s3segments.Store) (*Heartbeat, error) {
-	b, err := store.Get(ctx, heartbeatKey)
-	if errors.Is(err, s3segments.ErrNotFound) {
-		return nil, nil
-	} else if err != nil {
-		return nil, err
-	}
-	s := &Heartbeat{Status: Status{Incoming: true}}
-	if err := json.Unmarshal(b, s); err != nil {
-		return nil, fmt.Errorf("%s: %w", store.URL(heartbeatKey), err)
-	}
-	return s, nil
 }

@@ -21,7 +21,7 @@ func TestIdleRequestsAreBounded(t *testing.T) {
 		a.local.requests.Store(0)
 		b.far.requests.Store(0)
 		time.Sleep(time.Minute)
-		if source, destination := a.local.requests.Load(), b.far.requests.Load(); source > 12 || destination > 24 {
+		if source, destination := a.local.requests.Load(), b.far.requests.Load(); source > 12 || destination > 26 {
 			t.Errorf("%d requests to the source and %d to the destination in a minute", source, destination)
 		}
 		if s, err := ReadHeartbeat(t.Context(), b.Store); err != nil || s.Lag(time.Now()) > 2*pollEvery {

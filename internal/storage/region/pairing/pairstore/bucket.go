@@ -2,7 +2,7 @@
 //
 //	S3:   <prefix>/<cluster>/pair/<number>.json   written once, never copied or deleted; number has 20 digits
 //	S3:   <prefix>/<cluster>/pair/levels/<region>/<level>   written once: the region has finalized that format level
-//	S3:   <prefix>/<cluster>/pair/report.json     the region's fitness.Report, overwritten
+//	S3:   <prefix>/<cluster>/pair/report.json     the region's fitness.Report, overwritten (package rolling)
 //	etcd: /redoubt/<cluster>/fitness/             copies of both regions' reports; key errors of nodes that have exited
 //	etcd: /redoubt/<cluster>/pair                 a copy of the newest record
 //

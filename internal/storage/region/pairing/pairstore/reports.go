@@ -12,23 +12,46 @@ import (
 	"github.com/redoubtdb/redoubt/internal/storage/bucketkeys"
 	"github.com/redoubtdb/redoubt/internal/storage/region/pairing"
 	"github.com/redoubtdb/redoubt/internal/storage/region/pairing/fitness"
+	"github.com/redoubtdb/redoubt/internal/storage/rolling"
 	"github.com/redoubtdb/redoubt/s3segments"
 )
 
-const reportKey = bucketkeys.PairReport
+const (
+	reportKey     = bucketkeys.PairReport
+	policyTimeout = 2 * time.Second
+)
+
+// RollingPolicy is for an overwritten object that the other region reads. It keeps the first key current until that
+// region has reported that it needs none.
+func RollingPolicy(etcd clientv3.KV, cluster string, unpaired rolling.Policy) func(context.Context) rolling.Policy {
+	return func(ctx context.Context) rolling.Policy {
+		ctx, cancel := context.WithTimeout(ctx, policyTimeout)
+		defer cancel()
+		own, _, err := Published(ctx, etcd, cluster)
+		if err != nil {
+			return rolling.Policy{Keep: true}
+		}
+		if own.Role() == pairing.RoleNone {
+			return unpaired
+		}
+		peer, _ := PublishedReport(ctx, etcd, cluster, own, own.Peer) // nil after a failure
+		return rolling.Policy{Keep: peer == nil || !peer.Rolling}
+	}
+}
 
 // PutReport replaces the region's report.
-func (b *Bucket) PutReport(ctx context.Context, r *fitness.Report) error {
+func (b *Bucket) PutReport(ctx context.Context, etcd clientv3.KV, r *fitness.Report) error {
 	body, err := json.Marshal(r)
 	if err != nil {
 		return err
 	}
-	return b.store.Put(ctx, reportKey, body, s3segments.PutOptions{Metadata: map[string]string{"kind": "pair"}})
+	o := rolling.Options{Metadata: map[string]string{"kind": "pair"}, Policy: RollingPolicy(etcd, r.Cluster, rolling.Policy{})}
+	return rolling.NewWriter(b.store, reportKey, o).Write(ctx, body)
 }
 
 // Report returns the report of the region with an ID, or nil.
 func (b *Bucket) Report(ctx context.Context, region string) (*fitness.Report, error) {
-	body, err := b.store.Get(ctx, reportKey)
+	body, err := rolling.Read(ctx, b.store, reportKey)
 	if errors.Is(err, s3segments.ErrNotFound) {
 		return nil, nil
 	}
