@@ -4,10 +4,12 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"fmt"
 	"hash"
 	"hash/crc32"
 	"net/http"
 	"net/url"
+	"strconv"
 	"strings"
 	"time"
 
@@ -54,8 +56,10 @@ func readGoogleError(resp *http.Response, body []byte) *serviceError {
 		code = "NoSuchKey"
 	case status == http.StatusNotFound:
 		code = "NoSuchBucket" // see ofObject
+	case status == http.StatusPreconditionFailed && strings.Contains(message, "constraint"): // of an organization's policy
+		code = "AccessDenied"
 	case status == http.StatusPreconditionFailed && (reason == "conditionNotMet" || reason == "" || reason == http.StatusText(status)):
-		code = "PreconditionFailed" // an organization's policy refuses with the same status
+		code = "PreconditionFailed"
 	case status == http.StatusRequestedRangeNotSatisfiable:
 		code = "InvalidRange"
 	case status == http.StatusForbidden:
@@ -127,6 +131,13 @@ func (b *googleBackend) get(ctx context.Context, key string, r byteRange) (downl
 	resp, err := b.send(ctx, restRequest{method: http.MethodGet, url: b.object(key), query: url.Values{"alt": {"media"}}, header: downloadHeader(r)})
 	if err != nil {
 		return download{}, b.ofObject(ctx, key, err)
+	}
+	if resp.Header.Get("X-Goog-Stored-Content-Encoding") == "gzip" { // the service would unpack it, and ignore the range
+		_ = resp.Body.Close() // only read from
+		return download{}, fmt.Errorf("%w: the object has Content-Encoding: gzip; upload it without that", ErrConfig)
+	}
+	if size, err := strconv.ParseInt(resp.Header.Get("X-Goog-Stored-Content-Length"), 10, 64); err == nil && resp.ContentLength < 0 {
+		resp.ContentLength = size
 	}
 	_, sum, _ := strings.Cut(strings.Join(resp.Header.Values("X-Goog-Hash"), ","), "crc32c=")
 	sum, _, _ = strings.Cut(sum, ",")

@@ -151,7 +151,9 @@ func newDownload(resp *http.Response, r byteRange, mark string, h hash.Hash, sum
 	whole := resp.StatusCode == http.StatusOK
 	fits := r.n == 0 || resp.ContentLength == 0 || r.offset == 0 && resp.ContentLength <= r.n
 	if !whole {
-		fits = r.n > 0 && strings.HasPrefix(resp.Header.Get("Content-Range"), fmt.Sprintf("bytes %d-", r.offset))
+		var first, last int64
+		_, err := fmt.Sscanf(resp.Header.Get("Content-Range"), "bytes %d-%d/", &first, &last)
+		fits, resp.ContentLength = err == nil && first == r.offset && last < first+r.n, last-first+1 // it may be chunked
 	}
 	if err := cmp.Or(must(mark, resp.Header.Get(mark) != ""), must("a length", resp.ContentLength >= 0), must("the requested range", fits)); err != nil {
 		_ = resp.Body.Close() // only read from

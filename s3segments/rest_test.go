@@ -28,6 +28,9 @@ func (c responder) RoundTrip(r *http.Request) (*http.Response, error) {
 	c(w, r)
 	resp := w.Result()
 	resp.Request, resp.ContentLength = r, int64(w.Body.Len())
+	if resp.Header.Get("Transfer-Encoding") != "" {
+		resp.ContentLength = -1
+	}
 	return resp, nil
 }
 
@@ -101,6 +104,22 @@ func TestErrorsOfGoogleAndAzure(t *testing.T) {
 		if err == nil || isAnswer(err) != (c.want != nil) || !errors.Is(err, cmp.Or(c.want, err)) || requests != c.requests {
 			t.Errorf("%s: %v after %d requests", name, err, requests)
 		}
+	}
+}
+
+func TestChunkedDownloadsFromGoogle(t *testing.T) {
+	t.Parallel()
+	read := func(status int, body, encoding string, r byteRange) (string, error) {
+		got, err := storeWith(t, onGoogle, respond(status, body, googleGeneration, "1", "Transfer-Encoding", "chunked", "Content-Range", "bytes 1-2/3",
+			"X-Goog-Stored-Content-Length", "3", "X-Goog-Stored-Content-Encoding", encoding)).get(t.Context(), "k", r, nil)
+		return string(got), err
+	}
+	whole, _ := read(200, "abc", "identity", byteRange{})
+	part, _ := read(206, "bc", "identity", byteRange{1, 9})
+	_, cut := read(200, "ab", "identity", byteRange{})
+	_, unpacked := read(200, "aaaaaa", "gzip", byteRange{})
+	if whole != "abc" || part != "bc" || !errors.Is(cut, errBody) || !errors.Is(unpacked, ErrConfig) {
+		t.Errorf("whole: %q; part: %q; cut: %v; unpacked: %v", whole, part, cut, unpacked)
 	}
 }
 

@@ -35,11 +35,8 @@ func (w *Worker) withFile(ctx context.Context, uri string, use func(store *s3seg
 	cfg := w.cfg.Store.At(file.Root() + folder)
 	cfg.Cluster = ""
 	store, err := s3segments.OpenStore(ctx, cfg)
-	if errors.Is(err, s3segments.ErrConfig) {
-		return &fileError{text: fmt.Sprintf("%s: %v", uri, err)}
-	}
 	if err != nil {
-		return err
+		return w.judgeFile(ctx, uri, err)
 	}
 	defer store.Close()
 	return w.judgeFile(ctx, uri, use(store, name))
@@ -49,6 +46,9 @@ func (w *Worker) withFile(ctx context.Context, uri string, use func(store *s3seg
 func (w *Worker) judgeFile(ctx context.Context, uri string, err error) error {
 	if api, ok := errors.AsType[smithy.APIError](err); errors.Is(err, s3segments.ErrNotFound) || ok && api.ErrorCode() == "NoSuchBucket" {
 		return &fileError{text: uri + " does not exist", missing: true}
+	}
+	if errors.Is(err, s3segments.ErrConfig) {
+		return &fileError{text: fmt.Sprintf("%s: %v", uri, err)}
 	}
 	if errors.Is(err, s3segments.ErrDamaged) && s3segments.Classify(err) == s3segments.FaultDamaged {
 		return &fileError{text: fmt.Sprintf("%s is damaged: %v", uri, err)}
