@@ -70,7 +70,9 @@ func TestClusterValidate(t *testing.T) {
 		{"windows touch", func(c *Cluster) { c.MaintenanceWindow, c.SnapshotWindow = "sun:23:00-mon:01:30", "01:30-02:30" }, "", ""},
 		{"both sources", func(c *Cluster) { c.SnapshotName, c.SnapshotURIs = "a", []string{"s3://b/c.rdb"} }, "snapshot_uris", "not both"},
 		{"from an automatic snapshot", func(c *Cluster) { c.SnapshotName = "automatic.main-2026-11-28-05-00-00" }, "", ""},
-		{"bad URIs", func(c *Cluster) { c.SnapshotURIs = []string{"s3://b/c.rdb", "http://b/c.rdb", "s3://b/c"} }, "snapshot_uris[1] snapshot_uris[2]", "s3://"},
+		{"bad URIs", func(c *Cluster) {
+			c.SnapshotURIs = []string{"s3://b/c.rdb", "http://b/c.rdb", "s3://b/c", "gs://b/c.rdb", "azblob://shop/data/c.rdb.gz", "azblob://shop/c.rdb"}
+		}, "snapshot_uris[1] snapshot_uris[2] snapshot_uris[5]", "s3://"},
 		{"zones", func(c *Cluster) { c.AvailabilityZones = []string{"a", "a", "b c"} }, "availability_zones[1] availability_zones[2]", ""},
 		{"tags", func(c *Cluster) { c.Tags = map[string]string{"": "x", "y": strings.Repeat("z", 257)} }, "tags. tags.y", ""},
 		{"description", func(c *Cluster) { c.Description = "a\x00b" }, "description", "control characters"},

@@ -75,6 +75,7 @@ func (e *examination) lookAtStore(ctx context.Context) health.Store {
 	} else {
 		facts.Conditions = segments.CheckConditions(ctx, *owner)
 	}
+	facts.SingleZone, facts.ZonesErr = store.SingleZone(ctx)
 	facts.Rules, facts.RulesErr = store.HarmfulRules(ctx)
 	return facts
 }

@@ -24,6 +24,8 @@ type Store struct {
 	NoDelete   bool     // so the latter has not run
 	Rules      []string // see s3segments.Store.HarmfulRules
 	RulesErr   error
+	SingleZone string // see s3segments.Store.SingleZone
+	ZonesErr   error
 	OnlyRules  bool // the rest was examined for the whole bucket
 }
 
@@ -51,6 +53,12 @@ func (b Store) check(s subject) {
 	if strings.HasPrefix(b.Server, "SeaweedFS") {
 		s.advise(condition.BucketUnsafe, warning, "SeaweedFS does not fsync before it acknowledges an upload by default, so a power failure can lose acknowledged writes",
 			"Use a store that syncs, or replicate SeaweedFS's volumes and filer database across zones. Its settings are not visible through S3, so this warning remains.")
+	}
+	const useZones = "Use zone-redundant storage: ZRS or GZRS on Azure, or a regional bucket on Google Cloud."
+	if b.SingleZone != "" {
+		s.advise(condition.BucketUnsafe, warning, fmt.Sprintf("the store keeps its objects in one zone (%s), whose loss can lose acknowledged writes", b.SingleZone), useZones)
+	} else if b.ZonesErr != nil {
+		s.unchecked(fmt.Sprintf("the store's redundancy: %v", b.ZonesErr), useZones)
 	}
 	b.checkRules(s)
 }

@@ -8,10 +8,20 @@ import (
 	"github.com/redoubtdb/redoubt/internal/app/machine/roster"
 	"github.com/redoubtdb/redoubt/internal/storage/bucketkeys"
 	"github.com/redoubtdb/redoubt/internal/storage/conformance"
+	"github.com/redoubtdb/redoubt/internal/storage/storeurl"
+	"github.com/redoubtdb/redoubt/s3segments"
 )
 
 // checkStore refuses a new installation on a store that fails the quick conformance check.
 func (s *setup) checkStore(ctx context.Context, bucket founding.Bucket) error {
+	if storeurl.ServiceOf(bucket.URL("")) == storeurl.Azure { // on S3, Check needs access to the whole bucket
+		if err := bucket.Check(ctx); errors.Is(err, s3segments.ErrConfig) {
+			return roster.Refusef("%v", err)
+		}
+	}
+	if setting, _ := bucket.SingleZone(ctx); setting != "" { // doctor reports an error
+		s.log.Warn("the store keeps its objects in one zone, whose loss can lose acknowledged writes: use zone-redundant storage", "setting", setting)
+	}
 	switch err := conformance.Verify(ctx, bucket.Folder(bucketkeys.ServerFolder)); {
 	case conformance.IsViolation(err):
 		return roster.Refusef("%v.\nThis store could lose acknowledged writes. `redoubt store check` runs all checks, and docs/operating/object-stores.md lists stores that work", err)

@@ -77,13 +77,14 @@ var storageRows = []Row{
 		Levels: []Level{
 			{Severity: Critical, When: "A lifecycle rule deletes or archives the log or snapshots. Servers read the rules every hour, if they have the permission. " +
 				"Only `redoubt doctor` finds that the object store fails the quick check, for example by ignoring conditional writes."},
-			{Severity: Warning, When: "`redoubt doctor` finds that a conditional write fails, or that the store is known not to sync uploads to disk."},
+			{Severity: Warning, When: "`redoubt doctor` finds that a conditional write fails, or that the store is known not to sync uploads to disk, or keeps them in one zone."},
 		},
 		Impact: "Nothing while the nodes keep running. Once an object is lost, a node cannot restart, and restores fail.",
 		Steps: []string{
 			"Do not restart nodes. Their memory may be the only complete copy of the data.",
 			"Remove the lifecycle rule that the message names, or limit it to another prefix. Restore the objects that it has archived.",
 			"If the store fails `redoubt store check` or does not sync, check any proxy in front of it, or move to a [supported store](object-stores.md#which-stores-work). If the test was denied, grant GetObject and PutObject.",
+			"If an Azure account is in one zone, convert it to [zone-redundant storage](google-and-azure.md#on-azure).",
 			"For each cluster, run `redoubt verify --cluster NAME --only storage`. If objects are already missing, continue with [LogIncomplete](#logincomplete).",
 		},
 		Done:   "`redoubt doctor` prints `supports conditional writes`, and reports no lifecycle rule.",

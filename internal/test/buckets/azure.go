@@ -48,6 +48,7 @@ func (f *front) startAzure(t testenv.TB) (keys [2]string) {
 	})
 	// Azurite checks the signatures. A token is replaced with one, and that of a revoked key is spoiled.
 	f.HandleFunc("/", func(w http.ResponseWriter, r *http.Request) {
+		r.Header.Del("Content-Length") // an outgoing request has it only as a field
 		given := r.Header.Get("Authorization")
 		for i, signer := range signers {
 			signer.Authorize(r)

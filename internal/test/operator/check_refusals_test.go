@@ -112,9 +112,9 @@ func (w *world) storedState() state {
 	return s
 }
 
-// objects reads the bucket from the S3 server's directory.
+// objects describes the bucket.
 func (r *region) objects() state {
-	s, bucket := state{}, os.DirFS(r.s3.ObjectPath(""))
+	s, bucket := state{}, r.files()
 	fs.WalkDir(bucket, "prod", func(key string, entry fs.DirEntry, err error) error {
 		switch {
 		case err != nil || entry.IsDir(): // objects are deleted during the walk

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"log/slog"
 	"net/url"
-	"os"
 	"slices"
 	"strings"
 	"sync"
@@ -206,11 +205,7 @@ func (c *Options) EtcdTLS() tlsfiles.Client {
 
 // StoreTLS returns the TLS files for object storage.
 func (c *Options) StoreTLS() tlsfiles.Client {
-	ca := c.StoreCA
-	if ca == "" {
-		ca = os.Getenv("AWS_CA_BUNDLE") // as the AWS tools do
-	}
-	return tlsfiles.Client{CAFile: ca, CAFlag: "--store-ca"}
+	return StoreTrust(c.Store, c.StoreCA, "--store-ca")
 }
 
 // etcdOverTLS reports whether etcd's URLs use TLS. Check ensures that they agree.

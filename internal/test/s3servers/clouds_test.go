@@ -1,0 +1,59 @@
+//go:build stores
+
+package s3servers
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/redoubtdb/redoubt/internal/storage/storeurl"
+	"github.com/redoubtdb/redoubt/internal/test/buckets"
+	"github.com/redoubtdb/redoubt/internal/test/cluster"
+	"github.com/redoubtdb/redoubt/internal/test/testenv"
+	"github.com/redoubtdb/redoubt/s3segments"
+)
+
+// The operator campaigns start with a key, and cover three servers and a standby.
+func TestServerWithAnIdentity(t *testing.T) {
+	for _, service := range []storeurl.Service{storeurl.Google, storeurl.Azure} {
+		t.Run(string(service), func(t *testing.T) {
+			b, m := buckets.Start(t, service, nil), cluster.NewMachine(t, "a", testenv.Redoubt(t))
+			args := m.InitArgsOn(b)
+			m.AddEnv(b.IdentityEnv()...)
+			m.Start(args...).AwaitReady()
+			t.Log(m.Run(0, "store", "check"))
+			m.Run(0, "server", "set", "--audit-store", b.URL("audit"))
+
+			store, err := s3segments.OpenStore(t.Context(), b.Config(""))
+			must(t, err)
+			defer store.Close()
+			const oneKey = "REDIS0009\xfe\x00\x00\x01k\x01v\xff\x00\x00\x00\x00\x00\x00\x00\x00"
+			must(t, store.Put(t.Context(), "old/dump.rdb", []byte(oneKey), s3segments.PutOptions{}))
+			create := strings.Fields("cluster create shop --num-replicas-per-shard 0 --node-memory 256MiB --wait --snapshot-uris")
+			if out, code := cluster.Run(t, m.Command(append(create, b.URL("missing.rdb"))...)); code == 0 || !strings.Contains(out, "does not exist") {
+				t.Errorf("with a missing file: %s", out)
+			}
+			m.Run(0, append(create, b.URL("old/dump.rdb"))...)
+			if dump := m.Run(0, "snapshot", "create", "--cluster", "shop", "--name", "first", "--json"); !strings.Contains(dump, `"keys": 1`) {
+				t.Errorf("the cluster lacks the file's key: %s", dump)
+			}
+			testenv.Eventually(t, cluster.Patience, "audit events are stored", func(ctx context.Context) error {
+				var size int64
+				if err := store.List(ctx, "audit/", func(o s3segments.ObjectInfo) error { size += o.Size; return nil }); size == 0 {
+					return fmt.Errorf("there are none: %v", err)
+				}
+				return nil
+			})
+
+			report, _ := cluster.Run(t, m.Command("doctor"))
+			t.Log(report)
+			for _, out := range []string{report, m.Log()} { // Azurite's account is not zone-redundant
+				if strings.Contains(out, "objects in one zone") != (service == storeurl.Azure) {
+					t.Errorf("want a warning only on Azure:\n%s", out)
+				}
+			}
+		})
+	}
+}
