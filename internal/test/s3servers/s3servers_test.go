@@ -29,6 +29,7 @@ func TestSupportedServers(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			access := c.start(t)
+			checkStore(t, access)
 			storetest.Run(t, s3segments.Config{
 				URL: storeURL, Endpoint: access.Endpoint, PathStyle: true, AccessKey: access.AccessKey, SecretKey: access.SecretKey,
 			})

@@ -33,12 +33,13 @@ func bucketThrough(t *testing.T, s3 *stores.S3, transport badobjects.Func) strin
 }
 
 func TestStoreThatLosesRacesIsRefused(t *testing.T) {
+	testenv.Extended(t)
+	t.Parallel()
 	s3, a := stores.StartVersityGW(t), newMachine(t, "a", testenv.Redoubt(t))
 	racy := bucketThrough(t, s3, func(r *http.Request) (*http.Response, error) {
 		resp, err := http.DefaultTransport.RoundTrip(r)
 		if err == nil && resp.StatusCode == http.StatusPreconditionFailed && strings.Contains(r.URL.Path, "/race/") {
-			resp.StatusCode = http.StatusOK
-			resp.Header.Set("ETag", `"1"`)
+			return &http.Response{StatusCode: http.StatusOK, Header: http.Header{"Etag": {`"1"`}}, Body: http.NoBody}, resp.Body.Close()
 		}
 		return resp, err
 	})
@@ -109,6 +110,7 @@ func TestHeartbeatOutlastsALimitOnVersions(t *testing.T) {
 // The manual's costs of an idle installation come from this test.
 func TestIdleInstallationRequests(t *testing.T) {
 	testenv.Exhaustive(t)
+	t.Parallel()
 	const settle, minutes, monthlyLimit = 5 * time.Minute, 5, 6.0
 	var mu sync.Mutex
 	counts := map[string]float64{}
