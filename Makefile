@@ -110,7 +110,7 @@ aws: ## plan, apply, upgrade and destroy the AWS examples with the real provider
 
 store_pairs = s3,azblob azblob,gs gs,s3
 store_steps = failover,backups,clean-up,point-in-time,switchover,settings,rebuild
-stores: ## the object storage tests on MinIO and SeaweedFS, and the refusal of Garage; operator campaigns on S3, Azure and Google (STORES=gs,s3 STEPS=)
+stores: ## the object storage tests on MinIO, SeaweedFS and Ceph, and the refusal of Garage; operator campaigns on S3, Azure and Google (STORES=gs,s3 STEPS=)
 	@scripts/bootstrap stores
 	@go mod download
 	go test -tags stores -count=1 -v -timeout 30m -exec '"$(CURDIR)/scripts/offline"' ./internal/test/s3servers
