@@ -5,6 +5,8 @@ package s3servers
 import (
 	"context"
 	"fmt"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -54,6 +56,27 @@ func TestServerWithAnIdentity(t *testing.T) {
 					t.Errorf("want a warning only on Azure:\n%s", out)
 				}
 			}
+			changeToKeysAndBack(t, b, m)
 		})
+	}
+}
+
+// changeToKeysAndBack shows by a snapshot that the control plane reaches the bucket without the previous credentials.
+func changeToKeysAndBack(t *testing.T, b *buckets.Bucket, m *cluster.Machine) {
+	second := filepath.Join(t.TempDir(), "key")
+	must(t, os.WriteFile(second, []byte(b.Keys[1]), 0o600))
+	restore := b.Revoke(1)
+	if out := m.Run(1, "server", "set", "--access-keys", second); !strings.Contains(out, "the bucket cannot be read") {
+		t.Errorf("with a revoked key: %s", out)
+	}
+	if out := m.Run(1, "server", "set", "--store-encryption", "AES256"); !strings.Contains(out, "no options for server-side encryption") {
+		t.Errorf("with an option of S3: %s", out)
+	}
+	restore()
+	t.Log(m.Run(0, "server", "set", "--access-keys", b.KeyFile))
+	for previous, next := range []string{second, "none"} {
+		t.Log(m.Run(0, "server", "set", "--access-keys", next))
+		b.Revoke(previous)
+		m.Run(0, "cluster", "snapshot", "create", fmt.Sprint("after-", previous), "--cluster-name", "shop", "--wait")
 	}
 }
