@@ -71,7 +71,7 @@ func (b *azureBackend) readAzureError(resp *http.Response, body []byte) *service
 	if resp.Header.Get(azureRequestID) == "" {
 		return nil
 	}
-	var doc struct{ Code, Message string }
+	var doc struct{ Code, Message, AuthenticationErrorDetail, HeaderName, QueryParameterName string }
 	_ = xml.Unmarshal(body, &doc) // the response to a HEAD has no body
 	own := cmp.Or(resp.Header.Get("X-Ms-Error-Code"), doc.Code, strconv.Itoa(resp.StatusCode))
 	code := azureCodes[own]
@@ -81,8 +81,9 @@ func (b *azureBackend) readAzureError(resp *http.Response, body []byte) *service
 			code = "RequestTimeTooSkewed"
 		}
 	}
-	message, _, _ := strings.Cut(doc.Message, "\n") // the request's ID and time follow
-	return newServiceError(code, own, cmp.Or(message, resp.Status))
+	message, _, _ := strings.Cut(doc.Message, "\n")                 // the request's ID and time follow
+	detail, _, _ := strings.Cut(doc.AuthenticationErrorDetail, "'") // it may quote the signature
+	return newServiceError(code, own, cmp.Or(message, resp.Status)+" "+detail+doc.HeaderName+doc.QueryParameterName)
 }
 
 // request addresses a blob, or the container if key is empty.
@@ -150,7 +151,7 @@ func (o azureBlob) info() (ObjectInfo, error) {
 
 func (b *azureBackend) list(ctx context.Context, q listQuery) (page, error) {
 	query := withoutEmpty(map[string]string{"restype": "container", "comp": "list", "prefix": q.prefix, "marker": q.token, "maxresults": q.pageSize()})
-	if q.after != "" && strings.HasPrefix(q.after, q.prefix) {
+	if q.token == "" && q.after != "" && strings.HasPrefix(q.after, q.prefix) {
 		query.Set("startFrom", q.after)
 	}
 	resp, body, err := b.call(ctx, b.request(http.MethodGet, "", query, nil))
@@ -201,6 +202,9 @@ func (b *azureBackend) check(ctx context.Context) error {
 // singleZone includes geo-redundant accounts, because their second copy is asynchronous.
 func (b *azureBackend) singleZone(ctx context.Context) (string, error) {
 	account, err := b.describeAccount(ctx)
+	if hasCode(err, "AccessDenied") {
+		return "", errors.New("the identity lacks Microsoft.Storage/storageAccounts/blobServices/getInfo/action")
+	}
 	if err != nil {
 		return "", err
 	}

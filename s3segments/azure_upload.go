@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
+	"slices"
 	"strings"
 )
 
@@ -27,13 +28,16 @@ func blobHeader(o PutOptions) http.Header {
 	return h
 }
 
+// cannotOverwrite are the codes that only an existing blob causes.
+var cannotOverwrite = []string{"BlobImmutableDueToPolicy", "BlobImmutableDueToLegalHold", "UnauthorizedBlobOverwrite", "InvalidObjectState"}
+
 // write sends a body with its checksum.
-func (b *azureBackend) write(ctx context.Context, key string, query url.Values, header http.Header, body payload) error {
+func (b *azureBackend) write(ctx context.Context, key string, query url.Values, header http.Header, body payload, o PutOptions) error {
 	r := b.request(http.MethodPut, key, query, header)
 	r.body, r.size = body.reader(), body.size()
 	r.header.Set("Content-Md5", body.sum)
 	_, err := b.exchange(ctx, r)
-	if header.Get("If-None-Match") != "" && (hasCode(err, "BlobImmutableDueToPolicy") || hasCode(err, "UnauthorizedBlobOverwrite")) {
+	if o.IfNoneMatch && slices.ContainsFunc(cannotOverwrite, func(code string) bool { return hasCode(err, code) }) {
 		return ErrExists
 	}
 	return err
@@ -42,7 +46,7 @@ func (b *azureBackend) write(ctx context.Context, key string, query url.Values, 
 func (b *azureBackend) put(ctx context.Context, key string, body payload, o PutOptions) error {
 	h := blobHeader(o)
 	h.Set("X-Ms-Blob-Type", "BlockBlob")
-	return b.write(ctx, key, nil, h, body)
+	return b.write(ctx, key, nil, h, body, o)
 }
 
 // putLarge stages blocks and commits their list. The service discards abandoned blocks after a week.
@@ -57,7 +61,7 @@ func (b *azureBackend) putLarge(ctx context.Context, u *upload) error {
 		ids[i] = base64.StdEncoding.EncodeToString(fmt.Appendf(nil, "%.24s%06d", own, i))
 	}
 	err = u.eachPart(ctx, func(ctx context.Context, i int, part payload) error {
-		return b.write(ctx, u.key, url.Values{"comp": {"block"}, "blockid": {ids[i]}}, nil, part)
+		return b.write(ctx, u.key, url.Values{"comp": {"block"}, "blockid": {ids[i]}}, nil, part, u.options)
 	})
 	if err != nil {
 		return err
@@ -71,6 +75,6 @@ func (b *azureBackend) putLarge(ctx context.Context, u *upload) error {
 	h.Set("Content-Type", "application/xml")
 	h.Set("X-Ms-Blob-Content-Md5", whole.sum)
 	return u.complete(ctx, 0, func(ctx context.Context, _ *attempt) error {
-		return b.write(ctx, u.key, url.Values{"comp": {"blocklist"}}, h, list)
+		return b.write(ctx, u.key, url.Values{"comp": {"blocklist"}}, h, list, u.options)
 	})
 }

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"sync/atomic"
+	"time"
 
 	"golang.org/x/sync/errgroup"
 )
@@ -15,6 +16,10 @@ import (
 const (
 	// maxDelete is how many keys one deletion takes.
 	maxDelete = 1000
+	// maxDeleteByVersion is lower, because the requests for all of those objects share the attempts.
+	maxDeleteByVersion = 50
+	// permitLife is for how long after asking the fence a deletion by version may be sent.
+	permitLife = time.Minute
 	// deletesInFlight is how many requests of one deletion are sent at once, where each object needs its own.
 	deletesInFlight = 8
 )
@@ -22,10 +27,31 @@ const (
 // Delete removes objects; that one is not there is no error.
 func (s *Store) Delete(ctx context.Context, keys ...string) error {
 	var errs []error
-	for batch := range slices.Chunk(keys, maxDelete) {
-		errs = append(errs, s.deleteBatch(ctx, batch))
+	size := maxDelete
+	_, byVersion := s.backend.(versioned)
+	if byVersion {
+		size = maxDeleteByVersion
+	}
+	for batch := range slices.Chunk(keys, size) {
+		err := s.deleteBatch(ctx, batch)
+		if errs = append(errs, err); byVersion && (retryable(err) || errors.Is(err, errHeldBack)) {
+			break
+		}
 	}
 	return errors.Join(errs...)
+}
+
+// CheckDelete returns why objects cannot be deleted. key must not exist, so Delete alone may only read.
+func (s *Store) CheckDelete(ctx context.Context, key string) error {
+	b, byVersion := s.backend.(versioned)
+	if err := s.Delete(ctx, key); err != nil || !byVersion {
+		return err
+	}
+	err := s.do(ctx, "DeleteObjects", key, 0, func(ctx context.Context, _ *attempt) error { return b.removeVersion(ctx, s.prefix+key, "1") })
+	if errors.Is(err, ErrNotFound) || errors.Is(err, ErrExists) {
+		return nil
+	}
+	return err
 }
 
 func (s *Store) deleteBatch(ctx context.Context, keys []string) error {
@@ -88,12 +114,16 @@ func (d *deletion) byVersion(ctx context.Context, b versioned) error {
 	if unread != nil && retryable(unread) {
 		return unread
 	}
+	asked := time.Now()
 	if err := d.permit(ctx); err != nil {
 		return err
 	}
 	return cmp.Or(d.each(func(t *target) error {
 		if t.version == "" {
 			return nil
+		}
+		if max(time.Since(asked), time.Since(asked.Round(0))) > permitLife { // only the wall clock counts a suspension
+			return errNoAnswer
 		}
 		err := b.removeVersion(ctx, t.key, t.version)
 		t.gone = err == nil || errors.Is(err, ErrNotFound) || errors.Is(err, ErrExists)

@@ -179,6 +179,9 @@ func (b *googleBackend) remove(ctx context.Context, d *deletion) error { return 
 
 // removeVersion does not use the parameter "generation", which would bypass the bucket's versioning.
 func (b *googleBackend) removeVersion(ctx context.Context, key, version string) error {
-	_, _, err := b.call(ctx, restRequest{method: http.MethodDelete, url: b.object(key), query: url.Values{"ifGenerationMatch": {version}}})
+	resp, body, err := b.call(ctx, restRequest{method: http.MethodDelete, url: b.object(key), query: url.Values{"ifGenerationMatch": {version}}})
+	if err == nil { // fake-gcs-server answers 200
+		return must("the status 204", resp.StatusCode == http.StatusNoContent || string(body) == "null\n")
+	}
 	return b.ofObject(ctx, key, err)
 }

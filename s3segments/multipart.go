@@ -46,6 +46,9 @@ func (s *Store) putParts(ctx context.Context, key string, f io.ReaderAt, size in
 	u := &upload{store: s, name: key, key: s.prefix + key, file: f, size: size, options: o}
 	for try := 1; ; try++ {
 		err := s.backend.putLarge(ctx, u)
+		if try > 1 && u.unsure && errors.Is(err, ErrExists) { // a service may say so before the completion
+			return s.do(ctx, opGet, key, 0, func(ctx context.Context, a *attempt) error { return s.ours(ctx, a, key, f, size) })
+		}
 		if !errors.Is(err, errNoUpload) && !errors.Is(err, errConflict) || try == uploadTries {
 			return err
 		}

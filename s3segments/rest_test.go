@@ -3,6 +3,8 @@ package s3segments
 import (
 	"bytes"
 	"cmp"
+	"context"
+	"crypto/tls"
 	"encoding/xml"
 	"errors"
 	"fmt"
@@ -14,6 +16,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/redoubtdb/redoubt/internal/test/bubble"
 )
 
 // These tests have the responses of the real services that the emulators do not give.
@@ -96,6 +100,7 @@ func TestErrorsOfGoogleAndAzure(t *testing.T) {
 		"ignored range":    {onGoogle, respond(200, "ab", googleGeneration, "1"), get, nil, DefaultAttempts},
 		"archived":         {onAzure, azureSays(409, "BlobArchived"), get, ErrUnreadable, 1},
 		"locked":           {onAzure, azureSays(409, "BlobImmutableDueToPolicy"), put, ErrExists, 1},
+		"archived, exists": {onAzure, azureSays(409, "BlobArchived"), put, ErrExists, 1},
 		"leased":           {onAzure, azureSays(412, "LeaseIdMissing"), put, nil, 1},
 		"busy":             {onAzure, azureSays(503, "ServerBusy"), put, nil, DefaultAttempts},
 	} {
@@ -178,7 +183,12 @@ func TestAzureListingWithEmptyPagesAndWithoutStartFrom(t *testing.T) {
 	t.Parallel()
 	pages := map[string]responder{"": azureListing("1", "", "a", "b"), "1": azureListing("2", ""), "2": azureListing("", "", "c")}
 	var got string
-	s := storeWith(t, onAzure, func(w http.ResponseWriter, r *http.Request) { pages[r.FormValue("marker")](w, r) })
+	s := storeWith(t, onAzure, func(w http.ResponseWriter, r *http.Request) {
+		if (r.FormValue("marker") == "") != (r.FormValue("startFrom") == "p/b") {
+			t.Errorf("only the first page has a start: %s", r.URL)
+		}
+		pages[r.FormValue("marker")](w, r)
+	})
 	if err := s.ListAfter(t.Context(), "", "b", func(o ObjectInfo) error { got += o.Key; return nil }); err != nil || got != "c" {
 		t.Errorf("got %q, %v", got, err)
 	}
@@ -218,10 +228,55 @@ func TestHeldObjectDoesNotStopADeletion(t *testing.T) {
 			googleSays(403, "objectUnderActiveHold")(w, r)
 		default:
 			deleted.Add(1)
+			w.WriteHeader(http.StatusNoContent)
 		}
 	})
 	if err := s.Delete(t.Context(), strings.Split("abcdefghijklmnopqrstuvwxyz", "")...); !hasCode(err, "AccessDenied") || deleted.Load() != 25 {
 		t.Errorf("deleted %d: %v", deleted.Load(), err)
+	}
+}
+
+func TestStalledDeletionAsksTheFenceAgain(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		s := storeWith(t, onGoogle, func(w http.ResponseWriter, r *http.Request) {
+			if io.WriteString(w, `{"generation": "1"}`); r.Method == http.MethodDelete {
+				t.Error("the deletion was sent")
+			}
+		})
+		s.beforeDelete = func(context.Context) error {
+			time.Sleep(permitLife + time.Second)
+			return nil
+		}
+		if err := s.Delete(t.Context(), "k"); !errors.Is(err, errNoAnswer) {
+			t.Errorf("got %v", err)
+		}
+	})
+}
+
+func TestReaderCannotDelete(t *testing.T) {
+	t.Parallel()
+	missing := azureSays(404, "BlobNotFound")
+	for allowed, answer := range map[bool]responder{true: missing, false: azureSays(403, "AuthorizationPermissionMismatch")} {
+		answers := map[string]responder{http.MethodHead: missing, http.MethodDelete: answer}
+		s := storeWith(t, onAzure, func(w http.ResponseWriter, r *http.Request) { answers[r.Method](w, r) })
+		if err := s.CheckDelete(t.Context(), "k"); (err == nil) != allowed {
+			t.Errorf("allowed: %v; got %v", allowed, err)
+		}
+	}
+}
+
+func TestGoogleIsNotOfferedHTTP2(t *testing.T) {
+	t.Parallel()
+	server, offered := httptest.NewUnstartedServer(nil), make(chan []string, 1)
+	server.TLS = &tls.Config{GetConfigForClient: func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
+		offered <- hello.SupportedProtos
+		return nil, errInjected
+	}}
+	server.StartTLS()
+	defer server.Close()
+	err := openStore(t, Config{URL: onGoogle, Endpoint: server.URL, Anonymous: true, Attempts: 1}).Check(t.Context())
+	if server.Close(); len(offered) > 0 && slices.Contains(<-offered, "h2") {
+		t.Errorf("it was offered: %v", err)
 	}
 }
 

@@ -149,12 +149,20 @@ func (s *Store) retry(ctx context.Context, r request) (failed bool, _ error) {
 			return true, fmt.Errorf("%s %s (attempt %d): %w", op, what, n, err)
 		}
 		s.log.Debug("s3 request failed, retrying", "op", op, "object", what, "attempt", n, "err", err)
-		if cause := backoff.Sleep(ctx, s.backoff.after(n)); cause != nil {
+		if cause := backoff.Sleep(ctx, s.pause(n, err)); cause != nil {
 			return false, fmt.Errorf("%s %s: %w", op, what, errors.Join(cause, err))
 		}
 	}
 }
 
+// pause is the wait after the n-th failure. Google throttles above one write a second to a name, which the first
+// pauses are too short for.
+func (s *Store) pause(n int, err error) time.Duration {
+	if _, rest := errors.AsType[*serviceError](err); rest && hasStatus(err, http.StatusTooManyRequests) {
+		n += 4
+	}
+	return s.backoff.after(n)
+}
 
 // isAnswer reports an error that is the answer to the request: S3 is there, and
 // asking again gives the same.

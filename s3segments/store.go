@@ -187,6 +187,10 @@ func transport(c Config) http.RoundTripper {
 	t := http.DefaultTransport.(*http.Transport).Clone()
 	t.DialContext = (&net.Dialer{Timeout: dialTimeout, KeepAlive: 30 * time.Second}).DialContext
 	t.DialTLSContext = c.DialTLS
+	if storeurl.ServiceOf(c.URL) != storeurl.S3 { // with HTTP/2, every retry would use the same dead connection
+		t.Protocols, t.TLSClientConfig, t.TLSNextProto = new(http.Protocols), nil, nil
+		t.Protocols.SetHTTP1(true)
+	}
 	t.ResponseHeaderTimeout = 0 // an attempt's own timeout knows how many bytes go out first
 	t.MaxConnsPerHost = MaxConnections(openFileLimit())
 	t.MaxIdleConns, t.MaxIdleConnsPerHost = t.MaxConnsPerHost, t.MaxConnsPerHost

@@ -21,7 +21,8 @@ import (
 //   - From there on the request may be held up. Services refuse one that is dated more
 //     than 15 minutes off their time, so it can have an effect for strayLife at most.
 //     A request to Google or Azure lasts longer, but names the version of the object that
-//     was read before etcd was asked, so it never meets a later one.
+//     was read before etcd was asked, so it never meets a later one. It is sent within a
+//     minute of asking, and can then still delete that version until its token expires.
 //   - Before its first deletion a control plane notes in etcd, under its fence, what it is
 //     about to delete. The same names are used again (a cluster of that name can be made,
 //     a snapshot) when no note of an earlier control plane is left, or strayLife after

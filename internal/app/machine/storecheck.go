@@ -19,12 +19,16 @@ func (s *setup) checkStore(ctx context.Context, bucket founding.Bucket) error {
 			return roster.Refusef("%v", err)
 		}
 	}
-	if setting, _ := bucket.SingleZone(ctx); setting != "" { // doctor reports an error
+	if setting, err := bucket.SingleZone(ctx); err != nil {
+		s.log.Warn("cannot tell whether the store is zone-redundant", "err", err)
+	} else if setting != "" {
 		s.log.Warn("the store keeps its objects in one zone, whose loss can lose acknowledged writes: use zone-redundant storage", "setting", setting)
 	}
 	switch err := conformance.Verify(ctx, bucket.Folder(bucketkeys.ServerFolder)); {
 	case conformance.IsViolation(err):
 		return roster.Refusef("%v.\nThis store could lose acknowledged writes. `redoubt store check` runs all checks, and docs/operating/object-stores.md lists stores that work", err)
+	case errors.Is(err, s3segments.ErrConfig), errors.Is(err, conformance.ErrNoDelete) && conformance.NeedsDelete(bucket.Store):
+		return roster.Refusef("%v", err)
 	case errors.Is(err, conformance.ErrNoDelete):
 		s.log.Warn("the servers cannot delete objects, so the bucket will keep growing", "err", err)
 	case err != nil:

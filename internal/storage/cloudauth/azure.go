@@ -3,6 +3,7 @@ package cloudauth
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"net/http"
 	"net/url"
@@ -46,6 +47,9 @@ func azureIdentity(account string) (Credential, error) {
 	tenant, client := os.Getenv("AZURE_TENANT_ID"), os.Getenv("AZURE_CLIENT_ID")
 	secret, assertionFile := os.Getenv("AZURE_CLIENT_SECRET"), os.Getenv("AZURE_FEDERATED_TOKEN_FILE")
 	if secret == "" && assertionFile == "" {
+		if os.Getenv("AZURE_CLIENT_CERTIFICATE_PATH") != "" {
+			return nil, errors.New("AZURE_CLIENT_CERTIFICATE_PATH is not supported: use a secret or a federated token")
+		}
 		return managedIdentity(account, client), nil
 	}
 	if tenant == "" || client == "" {

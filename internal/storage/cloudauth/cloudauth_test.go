@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"golang.org/x/oauth2"
@@ -19,26 +20,28 @@ func TestTokenOutlastsAnOutageOfItsIssuer(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		var failure error
 		asked := 0
-		b := newBearer("test", func(context.Context) (*oauth2.Token, error) {
+		b := &bearer{fetch: func(context.Context) (*oauth2.Token, error) {
 			asked++
 			return &oauth2.Token{AccessToken: fmt.Sprint(asked), Expiry: time.Now().Add(time.Hour)}, failure
-		})
+		}}
 		after := func(d time.Duration, want string, requests int) {
 			t.Helper()
 			time.Sleep(d)
-			if got, err := b.token(t.Context()); got != want || (err != nil) != (want == "") || asked != requests {
+			got, err := b.token(t.Context())
+			if synctest.Wait(); got != want || (err != nil) != (want == "") || asked != requests {
 				t.Errorf("got token %q after %d requests: %v", got, asked, err)
 			}
 		}
 		after(0, "1", 1)
 		after(29*time.Minute, "1", 1)
-		after(time.Minute, "2", 2)
+		after(time.Minute, "1", 2) // it does not wait for the renewal
 		failure = errors.New("unavailable")
 		after(40*time.Minute, "2", 3)
 		after(time.Second, "2", 3)
 		after(20*time.Minute, "", 4)
 		failure = nil
-		after(0, "5", 5)
+		after(0, "", 4)
+		after(failurePause, "5", 5)
 		b.Rejected()
 		after(minAge, "5", 5)
 		b.Rejected()

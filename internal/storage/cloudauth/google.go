@@ -25,7 +25,7 @@ func Google(given Given) (Credential, error) {
 	switch {
 	case given.Key != "":
 		return googleKey(givenKey, []byte(given.Key))
-	case given.File == "" && strings.HasPrefix(inline, "{"):
+	case given.File == "" && inline != "":
 		return googleKey(GoogleKeyVariable, []byte(inline))
 	}
 	if file := cmp.Or(given.File, os.Getenv(GoogleFileVariable), gcloudLogin()); file != "" {

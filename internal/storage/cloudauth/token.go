@@ -10,33 +10,34 @@ import (
 	"net/http"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"golang.org/x/oauth2"
 )
 
 const (
-	// fetchTimeout leaves a request the time to proceed with the previous token.
-	fetchTimeout = 5 * time.Second
+	fetchTimeout = 30 * time.Second
+	// failurePause is how long a failure is repeated to requests that have no token.
+	failurePause = time.Second
+	// maxAge bounds the time to a renewal, because Azure may overstate the life of a token from its cache.
+	maxAge = time.Hour
 	// minAge is how long a token is kept in any case, because issuers throttle their clients.
 	minAge = 10 * time.Second
 )
 
 type fetchFunc func(context.Context) (*oauth2.Token, error)
 
-// bearer is a Credential that sends OAuth tokens. It renews a token halfway through its life, and keeps using it while
-// the issuer fails.
+// bearer is a Credential that sends OAuth tokens. It renews a token in the background, halfway through its life, and
+// keeps using it while the issuer fails.
 type bearer struct {
-	source   string
-	fetch    fetchFunc
-	fetching chan struct{} // a lock for which a request can stop waiting
-	current  atomic.Pointer[token]
-}
+	source string
+	fetch  fetchFunc
 
-type token struct {
-	value                 string
-	asked, renew, expires time.Time
+	mu                     sync.Mutex
+	value                  string
+	failure                error // of the last fetch
+	issued, renew, expires time.Time
+	fetched                chan struct{} // closed when the running fetch ends; nil without one
 }
 
 // bearers shares tokens within the process, which may open a store for each job.
@@ -44,14 +45,8 @@ var bearers sync.Map
 
 // sharedBearer returns the process's bearer for an identity, which must include all that fetch depends on.
 func sharedBearer(source string, fetch fetchFunc, identity ...string) *bearer {
-	b, _ := bearers.LoadOrStore(sha256.Sum256(fmt.Appendln(nil, source, identity)), newBearer(source, fetch))
+	b, _ := bearers.LoadOrStore(sha256.Sum256(fmt.Appendln(nil, source, identity)), &bearer{source: source, fetch: fetch})
 	return b.(*bearer)
-}
-
-func newBearer(source string, fetch fetchFunc) *bearer {
-	b := &bearer{source: source, fetch: fetch, fetching: make(chan struct{}, 1)}
-	b.current.Store(&token{})
-	return b
 }
 
 func (b *bearer) Source() string { return b.source }
@@ -66,40 +61,64 @@ func (b *bearer) Authorize(r *http.Request) error {
 }
 
 func (b *bearer) Rejected() bool {
-	if t := b.current.Load(); time.Since(t.asked) >= minAge {
-		b.current.CompareAndSwap(t, &token{})
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.value != "" && time.Since(b.issued) >= minAge {
+		b.value, b.renew = "", time.Time{}
 	}
 	return true
 }
 
 func (b *bearer) token(ctx context.Context) (string, error) {
-	if t, now := b.current.Load(), time.Now(); now.Before(t.renew) || now.Before(t.expires) && len(b.fetching) > 0 {
-		return t.value, nil
+	for {
+		value, fetched, err := b.current()
+		if fetched == nil {
+			return value, err
+		}
+		select {
+		case <-fetched:
+		case <-ctx.Done():
+			return "", context.Cause(ctx)
+		}
 	}
-	select {
-	case b.fetching <- struct{}{}:
-		defer func() { <-b.fetching }()
-	case <-ctx.Done():
-		return "", context.Cause(ctx)
+}
+
+// current returns a valid token, or else a fetch to wait for, or else why the last one has failed.
+func (b *bearer) current() (string, <-chan struct{}, error) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	now := time.Now()
+	if b.fetched == nil && !now.Before(b.renew) {
+		b.fetched = make(chan struct{})
+		go b.refresh()
 	}
-	t := *b.current.Load()
-	if time.Now().Before(t.renew) {
-		return t.value, nil
+	if b.value != "" && now.Before(b.expires) {
+		return b.value, nil, nil
 	}
+	return "", b.fetched, b.failure
+}
+
+// refresh serves all requests, so none of them can cancel it. fetchTimeout ends it.
+func (b *bearer) refresh() {
 	// Some of the library's requests ignore the context's deadline.
-	ctx, cancel := context.WithTimeout(context.WithValue(ctx, oauth2.HTTPClient, &http.Client{Timeout: fetchTimeout}), fetchTimeout)
+	client := &http.Client{Timeout: fetchTimeout, Transport: &http.Transport{Proxy: http.ProxyFromEnvironment, DisableKeepAlives: true}}
+	ctx, cancel := context.WithTimeout(context.WithValue(context.Background(), oauth2.HTTPClient, client), fetchTimeout)
 	defer cancel()
-	switch next, err := b.fetch(ctx); {
+	next, err := b.fetch(ctx)
+
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	switch now := time.Now(); {
 	case err == nil:
-		now, life := time.Now(), max(time.Until(next.Expiry), 2*minAge)
-		t = token{next.AccessToken, now, now.Add(life / 2), now.Add(life)}
-	case time.Now().Before(t.expires):
-		t.renew = time.Now().Add(minAge)
+		life := max(time.Until(next.Expiry), 2*minAge)
+		b.value, b.issued, b.renew, b.expires = next.AccessToken, now, now.Add(min(life/2, maxAge)), now.Add(life)
+	case b.value != "" && now.Before(b.expires):
+		b.renew = now.Add(minAge)
 	default:
-		return "", err
+		b.renew = now.Add(failurePause)
 	}
-	b.current.Store(&t)
-	return t.value, nil
+	close(b.fetched)
+	b.fetched, b.failure = nil, err
 }
 
 // metadataHost is where both clouds serve a machine's metadata.

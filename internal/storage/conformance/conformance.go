@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/internal/storage/bucketkeys"
+	"github.com/redoubtdb/redoubt/internal/storage/storeurl"
 	"github.com/redoubtdb/redoubt/s3segments"
 )
 
@@ -97,7 +98,12 @@ func Verify(ctx context.Context, store *s3segments.Store) error {
 
 // CanCleanUp reports whether the store accepts a deletion, so that a run would leave nothing behind.
 func CanCleanUp(ctx context.Context, store *s3segments.Store) bool {
-	return store.Folder(bucketkeys.Checks+rand.Text()).Delete(ctx, "none") == nil
+	return store.Folder(bucketkeys.Checks+rand.Text()).CheckDelete(ctx, "none") == nil
+}
+
+// NeedsDelete reports whether ErrNoDelete makes a store unusable. On Google, overwriting needs the same permission.
+func NeedsDelete(store *s3segments.Store) bool {
+	return storeurl.ServiceOf(store.URL("")) == storeurl.Google
 }
 
 func empty(ctx context.Context, scratch *s3segments.Store) error {

@@ -20,6 +20,8 @@ func (c *storeCheck) due() bool {
 	pause := heartbeatEvery
 	if conformance.IsViolation(c.err) {
 		pause = time.Hour
+	} else if errors.Is(c.err, conformance.ErrNoDelete) {
+		pause = 5 * time.Minute // each check leaves objects behind
 	}
 	return c.ended.IsZero() || c.err != nil && time.Since(c.ended) >= pause
 }
@@ -36,7 +38,7 @@ func (d *destination) checkStore(ctx context.Context, cat Catalog) error {
 	defer c.turn.release()
 	if c.due() {
 		c.err = conformance.Verify(ctx, d.To)
-		if c.ended = time.Now(); errors.Is(c.err, conformance.ErrNoDelete) {
+		if c.ended = time.Now(); errors.Is(c.err, conformance.ErrNoDelete) && !conformance.NeedsDelete(d.To) {
 			d.log.Warn("the mirror cannot delete objects, so it will keep everything", "err", c.err)
 			c.err = nil
 		}
