@@ -13,11 +13,13 @@ import (
 	"github.com/redoubtdb/redoubt/cmd/internal/cli"
 	"github.com/redoubtdb/redoubt/internal/base/crashexit"
 	"github.com/redoubtdb/redoubt/internal/base/timerslack"
+	"github.com/redoubtdb/redoubt/internal/cadence"
 )
 
 func main() {
 	crashexit.AbortUnderSystemd()
 	timerslack.Widen()
+	cadence.Shift()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	// The second signal ends the process at once.
 	context.AfterFunc(ctx, stop)

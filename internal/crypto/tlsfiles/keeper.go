@@ -7,6 +7,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/redoubtdb/redoubt/internal/cadence"
 )
 
 // LookEvery is how often a Keeper looks at its files when nothing else is said.
@@ -112,7 +114,7 @@ func (c contents) sum() [sha256.Size]byte {
 
 func (k *Keeper) run(every time.Duration) {
 	defer close(k.done)
-	tick := time.NewTicker(every)
+	tick := cadence.NewTicker(every)
 	defer tick.Stop()
 	unreadable := ""
 	for {
