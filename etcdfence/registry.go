@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/internal/base/backoff"
+	"github.com/redoubtdb/redoubt/internal/cadence"
 	"github.com/redoubtdb/redoubt/internal/etcd/etcdset"
 	"go.etcd.io/etcd/api/v3/mvccpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
@@ -138,7 +139,11 @@ func (r *Registration) run() {
 	var warned time.Time
 	renewed := r.lease.sent
 	for {
-		timer := time.NewTimer(renewEvery(r.lease.ttl) - r.c.clk.read().since(renewed))
+		due := renewEvery(r.lease.ttl) - r.c.clk.read().since(renewed)
+		if r.folder != r.c.folders.nodes { // a relay or an observer has a lease for each cluster, and renews them together
+			due = min(due, cadence.Until(renewEvery(r.lease.ttl)))
+		}
+		timer := time.NewTimer(due)
 		var err error
 		select {
 		case <-timer.C:

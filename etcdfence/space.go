@@ -113,6 +113,20 @@ func (s *Shard) Space(ctx context.Context) (sp Space, err error) {
 	return sp, err
 }
 
+// probeSpace is Space over the open connections. It opens new ones only if no member answers on those.
+func (s *Shard) probeSpace(ctx context.Context) (sp Space, err error) {
+	answered := false
+	for _, p := range s.probeMembers(ctx) {
+		if p.status != nil {
+			sp, answered = sp.with((*clientv3.StatusResponse)(p.status)), true
+		}
+	}
+	if !answered {
+		return s.Space(ctx)
+	}
+	return sp, nil
+}
+
 // spaceSeen is what a term knows of etcd's space.
 type spaceSeen struct {
 	Space
@@ -143,7 +157,7 @@ func (t *Term) watchSpace() {
 		t.mu.Lock()
 		now := t.space.appended
 		t.mu.Unlock()
-		sp, err := t.s.Space(t.ctx)
+		sp, err := t.s.probeSpace(t.ctx)
 		if err == nil {
 			t.mu.Lock()
 			t.space.Space, t.space.counted, t.space.asked = sp, t.space.asked, now

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/internal/base/backoff"
+	"github.com/redoubtdb/redoubt/internal/cadence"
 	"github.com/redoubtdb/redoubt/wal"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
@@ -171,7 +172,7 @@ func (c *compactor) compacted(rev int64) { c.done = rev }
 // compact runs the compactor until the term is lost.
 func (t *Term) compact() {
 	c := compactor{every: t.s.o.CompactEvery, idle: idleCompactEvery}
-	tick := time.NewTicker(c.every)
+	tick := cadence.NewTicker(c.every)
 	defer tick.Stop()
 	for {
 		select {

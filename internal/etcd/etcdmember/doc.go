@@ -8,4 +8,6 @@
 // All processes of a machine may share the file. While the members in use do not answer, the client asks those that
 // the file lists by then, and the seeds, over separate connections. Once it has reached a cluster, only the file can
 // lead it to another: a seed's address may have been reused.
+//
+// While another process calls [Confirm] every second, and the file has the URLs in use, a client makes no requests.
 package etcdmember

@@ -8,6 +8,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"time"
 
 	"github.com/redoubtdb/redoubt/internal/base/atomicfile"
 	"github.com/redoubtdb/redoubt/internal/base/textfile"
@@ -50,3 +51,7 @@ func Write(path string, urls []string) error {
 	}
 	return atomicfile.Write(path, append(text, '\n'), 0o644)
 }
+
+// Confirm records that the caller has just read etcd's member list, and that the file matches it. The clients that
+// share the file then skip their next request for that list.
+func Confirm(path string) error { return os.Chtimes(path, time.Time{}, time.Now()) }

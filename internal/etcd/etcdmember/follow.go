@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"os"
 	"slices"
 	"strings"
 	"sync"
@@ -13,7 +14,7 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
-	"github.com/redoubtdb/redoubt/internal/base/backoff"
+	"github.com/redoubtdb/redoubt/internal/cadence"
 )
 
 const (
@@ -30,8 +31,10 @@ func Follow(cfg clientv3.Config, file string, log *slog.Logger) (*clientv3.Clien
 		return nil, err
 	}
 	f.following.Go(func() {
-		for ctx := f.cli.Ctx(); ctx.Err() == nil; _ = backoff.Sleep(ctx, pollEvery) {
-			f.report(ctx, f.poll(ctx))
+		for ctx := f.cli.Ctx(); ctx.Err() == nil; _ = cadence.Sleep(ctx, pollEvery) {
+			if !f.confirmed() {
+				f.report(ctx, f.poll(ctx))
+			}
 		}
 	})
 	return f.cli, nil
@@ -56,8 +59,10 @@ type follower struct {
 	seeds []string
 	log   *slog.Logger
 
-	cluster uint64 // the ID of the last one reached; 0: none
-	problem string // the last one logged
+	cluster uint64      // the ID of the last one reached; 0: none
+	problem string      // the last one logged
+	listed  bool        // the last poll has read the list
+	seen    os.FileInfo // of the file; may be nil
 }
 
 func newFollower(cfg clientv3.Config, file string, log *slog.Logger) (f *follower, err error) {
@@ -72,11 +77,22 @@ func newFollower(cfg clientv3.Config, file string, log *slog.Logger) (f *followe
 	return f, err
 }
 
+// confirmed reports whether the last poll has succeeded, and its file has been confirmed since the previous call.
+func (f *follower) confirmed() bool {
+	was := f.seen
+	f.seen, _ = os.Stat(f.file) // poll reports an error
+	if !f.listed || f.problem != "" || was == nil || f.seen == nil || was.ModTime().Equal(f.seen.ModTime()) {
+		return false
+	}
+	stored, _ := Read(f.file)
+	return slices.Equal(stored, slices.Sorted(slices.Values(f.cli.Endpoints())))
+}
+
 // poll brings the client and the file up to date. An unavailable etcd is not an error: the client's users report that.
 func (f *follower) poll(ctx context.Context) error {
 	inUse := f.cli.Endpoints()
 	list := f.list(ctx, inUse)
-	if list == nil {
+	if f.listed = list != nil; !f.listed {
 		return nil
 	}
 	f.cluster = list.Header.ClusterId

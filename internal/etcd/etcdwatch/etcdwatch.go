@@ -19,6 +19,7 @@ import (
 	"google.golang.org/grpc/metadata"
 
 	"github.com/redoubtdb/redoubt/internal/base/backoff"
+	"github.com/redoubtdb/redoubt/internal/cadence"
 	"github.com/redoubtdb/redoubt/internal/etcd/etcdpick"
 )
 
@@ -42,6 +43,9 @@ type Pulsed interface {
 
 // ErrResync, from a View's Apply, asks for the view to be read anew.
 var ErrResync = errors.New("etcdwatch: read again")
+
+// errSilent ends a watch that is due for its audit.
+var errSilent = fmt.Errorf("%w: nothing came", ErrResync)
 
 // errWatch: a watch ended; what was watched must be read again.
 var errWatch = errors.New("etcdwatch: watch ended")
@@ -71,11 +75,12 @@ func (w Watcher) Keep(ctx context.Context, v View, key string, opts ...clientv3.
 	setDefault(&w.QueueLen, DefaultQueueLen)
 	setDefault(&w.QueueBytes, DefaultQueueBytes)
 	var b backoff.Backoff
-	for {
+	for audited := false; ; {
 		rev, err := v.Sync(ctx)
 		if err == nil {
 			began := time.Now()
-			err = w.watch(ctx, v, rev, key, opts)
+			err = w.watch(ctx, v, rev, key, opts, audited)
+			audited = errors.Is(err, errSilent)
 			if time.Since(began) > backoff.Max {
 				b.Reset() // one that breaks at once is no recovery
 			}
@@ -111,7 +116,7 @@ func (w Watcher) passing(err error) (what string, ok bool) {
 
 // watch applies what happens after rev. It returns ErrResync, rpctypes.ErrCompacted
 // or errWatch when the view has to be read again, or the view's own error.
-func (w Watcher) watch(ctx context.Context, v View, rev int64, key string, opts []clientv3.OpOption) error {
+func (w Watcher) watch(ctx context.Context, v View, rev int64, key string, opts []clientv3.OpOption, audited bool) error {
 	o := w.open(ctx, key, append(slices.Clone(opts), clientv3.WithRev(rev+1), clientv3.WithFragment()))
 	q := newQueue(w.QueueLen, w.QueueBytes)
 	go func() {
@@ -123,6 +128,9 @@ func (w Watcher) watch(ctx context.Context, v View, rev int64, key string, opts 
 	defer func() { o.cancel(); <-q.done }()
 
 	silence, pulsed := w.silence(v)
+	if _, hasPulse := v.(Pulsed); audited && !hasPulse { // a missing pulse may be a failover, which an early audit would delay
+		silence = cadence.Until(silence) // together with the other quiet watches, whose requests then share packets and a read index
+	}
 	deaf := time.NewTimer(silence)
 	defer deaf.Stop()
 	for {
@@ -147,7 +155,7 @@ func (w Watcher) watch(ctx context.Context, v View, rev int64, key string, opts 
 			if pulsed {
 				o.stream.Silent(silence)
 			}
-			return fmt.Errorf("%w: nothing came for %v", ErrResync, silence)
+			return fmt.Errorf("%w for %v", errSilent, silence)
 		case <-ctx.Done():
 			return context.Cause(ctx)
 		}
