@@ -200,7 +200,7 @@ func (n *Node) manageKeys(ctx context.Context, p *leadership) {
 		return
 	}
 	var kept time.Time
-	for wait := time.Duration(1); pause(ctx, wait) == nil; {
+	for ctx.Err() == nil {
 		held := n.encryption.ring.Held().Generation
 		d := n.chooseKey(p)
 		var err, refused error
@@ -215,11 +215,16 @@ func (n *Node) manageKeys(ctx context.Context, p *leadership) {
 				kept = time.Now()
 			}
 		}
-		if wait = keysLookEvery; err != nil || refused != nil {
-			wait = keysRetry
-		}
 		if why := cmp.Or(errorText(err), errorText(refused), d.Waits); ctx.Err() == nil && p.keysWait.set(why) && (err != nil || d.Write == 0) {
 			n.log.Warn("encryption has not started yet", "log encrypted", d.Write > 0, "why", why)
+		}
+		switch { // the loop checks ctx
+		case err != nil || refused != nil:
+			_ = pause(ctx, keysRetry)
+		case d.Advance || d.Write < held || d.Write == 0:
+			_ = pause(ctx, keysLookEvery)
+		default:
+			_ = n.engine.Activity.Sleep(ctx, keysLookEvery)
 		}
 	}
 }

@@ -261,7 +261,10 @@ func (n *Node) runDuties(ctx context.Context) error {
 			n.log.Warn("cannot disable transparent huge pages, which can increase memory use", "err", err)
 		}
 		g.Go(func() error { n.defrag.RunCollections(gctx); return nil })
-		g.Go(func() error { memlimit.PaceCollector(gctx, n.settings.Engine.Memory.Load); return nil })
+		g.Go(func() error {
+			memlimit.PaceCollector(gctx, n.settings.Engine.Memory.Load, &n.engine.Activity)
+			return nil
+		})
 	}
 	if n.cfg.ManagedParameters {
 		managed := managedParameters{e: n.engine, s: n.settings}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
+	"github.com/redoubtdb/redoubt/internal/cadence"
 	"github.com/redoubtdb/redoubt/internal/storage/ownership"
 	"github.com/redoubtdb/redoubt/s3segments"
 	"github.com/redoubtdb/redoubt/snapshot"
@@ -40,7 +41,7 @@ func (n *Node) disown(err error) {
 // finds another owner exits. The others see either change and check at once.
 func (n *Node) watchOwner(ctx context.Context) error {
 	check := n.segments.OwnerCheck()
-	tick := time.NewTicker(ownerTick)
+	tick := cadence.NewTicker(ownerTick)
 	defer tick.Stop()
 	last := newRotation(time.Now(), n.cfg.NodeID, nil)
 	for {

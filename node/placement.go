@@ -11,6 +11,7 @@ import (
 
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/base/backoff"
+	"github.com/redoubtdb/redoubt/internal/cadence"
 	"github.com/redoubtdb/redoubt/internal/etcd/locality"
 	"github.com/redoubtdb/redoubt/node/internal/forward/channel"
 )
@@ -201,7 +202,7 @@ func (n *Node) followEtcdLeader(ctx context.Context, epoch, previousEpoch int64)
 		if d.Reason == locality.Moving {
 			n.requestMove(ctx, epoch, d.Nearer)
 		}
-		if backoff.Sleep(ctx, locality.ReviewEvery) != nil {
+		if cadence.Sleep(ctx, locality.ReviewEvery) != nil {
 			return
 		}
 		if d.Reason == locality.Settling {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
+	"github.com/redoubtdb/redoubt/internal/cadence"
 	"github.com/redoubtdb/redoubt/internal/storage/level"
 	"github.com/redoubtdb/redoubt/node/internal/engine"
 	"github.com/redoubtdb/redoubt/node/internal/replica/acks"
@@ -72,7 +73,7 @@ func (n *Node) register(ctx context.Context) error {
 	}
 	defer reg.Close()
 	n.rollCall.reached(time.Now())
-	tick := time.NewTicker(registerEvery)
+	tick := cadence.NewTicker(registerEvery)
 	defer tick.Stop()
 	for {
 		select {

@@ -21,17 +21,17 @@ func newDefragmenter(e *engine.Engine, s *settings, cfg *Config) *defrag.Defragm
 
 // releaseMemory gives memory back to the system that data no longer takes, until ctx ends.
 func (n *Node) releaseMemory(ctx context.Context) error {
-	tick := time.NewTicker(releaseEvery)
-	defer tick.Stop()
-	for {
-		select {
-		case <-tick.C:
-		case <-ctx.Done():
-			return ctx.Err()
+	n.engine.Activity.Note() // the node is about to load
+	for late := false; late || n.engine.Activity.Sleep(ctx, releaseEvery) == nil; {
+		began := time.Now()
+		if n.defrag.Work(ctx, releaseEvery); n.defrag.Stats().Effort > 0 || n.Role() == RoleLoading {
+			n.engine.Activity.Note()
 		}
-		n.defrag.Work(ctx, releaseEvery)
 		for n.engine.Release() && ctx.Err() == nil {
+			n.engine.Activity.Note()
 		}
 		memlimit.AdjustHeap()
+		late = time.Since(began) >= releaseEvery && ctx.Err() == nil
 	}
+	return ctx.Err()
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/base/printable"
+	"github.com/redoubtdb/redoubt/internal/cadence"
 	"github.com/redoubtdb/redoubt/internal/etcd/etcderr"
 	"github.com/redoubtdb/redoubt/internal/storage/rescue"
 	"github.com/redoubtdb/redoubt/node/internal/ops/repair"
@@ -98,7 +99,7 @@ func (r *rescuer) active() bool { return !r.cfg.EmbeddedEtcd && r.owner.Load() !
 
 // watch saves the log head while the node is adrift. It returns errAsked when a recovery begins.
 func (r *rescuer) watch(ctx context.Context) error {
-	tick := time.NewTicker(rescueTick)
+	tick := cadence.NewTicker(rescueTick)
 	defer tick.Stop()
 	for healthy := time.Now(); ; {
 		select {

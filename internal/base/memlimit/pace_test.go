@@ -9,6 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/redoubtdb/redoubt/internal/cadence"
 	"github.com/redoubtdb/redoubt/internal/test/bubble"
 )
 
@@ -73,7 +74,9 @@ func TestPaceCollector(t *testing.T) {
 		bubble.Test(t, func(t *testing.T) {
 			ctx, cancel := context.WithCancel(t.Context())
 			defer cancel()
-			go PaceCollector(ctx, func() int64 { return 140 * mib })
+			var activity cadence.Activity
+			activity.Note()
+			go PaceCollector(ctx, func() int64 { return 140 * mib }, &activity)
 			time.Sleep(paceEvery)
 			synctest.Wait()
 			if goal := runtimeMetric("/gc/heap/goal:bytes"); gogc == "" && goal > 170*mib {

@@ -14,33 +14,37 @@ const (
 	paceEvery = 100 * time.Millisecond
 	// limitsEvery is how often the cgroups are read, since a container can be resized.
 	limitsEvery = 30 * time.Second
+	// activeRate is the allocation, in bytes a second, that counts as an activity.
+	activeRate = 2 << 20
 )
+
+// Activity lets the pacer wake less often in an idle process.
+type Activity interface {
+	Note()
+	Sleep(ctx context.Context, period time.Duration) error
+}
 
 // PaceCollector adjusts GOGC to the process's data, its limits and the node's maxmemory until ctx ends, and then
 // restores it. It returns at once if the environment sets GOGC. A process should run it at most once at a time.
-func PaceCollector(ctx context.Context, maxmemory func() int64) {
+func PaceCollector(ctx context.Context, maxmemory func() int64, activity Activity) {
 	if os.Getenv("GOGC") != "" {
 		return
 	}
 	percent := 100
 	defer debug.SetGCPercent(debug.SetGCPercent(percent))
-	pace, limits := time.NewTicker(paceEvery), time.NewTicker(limitsEvery)
-	defer pace.Stop()
-	defer limits.Stop()
-	w, readAt, available := workload{last: read()}, time.Now(), Available()
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-limits.C:
-			available = Available()
-		case <-pace.C:
-			w.observe(read(), max(time.Since(readAt), paceEvery))
-			readAt = time.Now()
-			if next := w.percent(nodeSize(available, softLimit(), maxmemory())); worthSetting(percent, next) {
-				percent = next
-				debug.SetGCPercent(percent)
-			}
+	w, readAt := workload{last: read()}, time.Now()
+	available, limitsAt := Available(), readAt
+	for activity.Sleep(ctx, paceEvery) == nil {
+		w.observe(read(), max(time.Since(readAt), paceEvery))
+		if readAt = time.Now(); readAt.Sub(limitsAt) >= limitsEvery {
+			available, limitsAt = Available(), readAt
+		}
+		if w.bytesPerSec > activeRate {
+			activity.Note()
+		}
+		if next := w.percent(nodeSize(available, softLimit(), maxmemory())); worthSetting(percent, next) {
+			percent = next
+			debug.SetGCPercent(percent)
 		}
 	}
 }

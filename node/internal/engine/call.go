@@ -95,6 +95,9 @@ func (e *Engine) invoke(x *command.Ctx, s *Session, out *resp.Writer, cmd *comma
 	if e.Tracker.Active() {
 		e.Tracker.RecordRead(s.reader().tracking, cmd, args)
 	}
+	if cmd.Name != "quit" { // an agent's probe
+		e.Activity.Note()
+	}
 	if e.uses != nil && !e.uses.Skip() {
 		e.noteUse(s.db, cmd, args)
 	}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/internal/base/large"
+	"github.com/redoubtdb/redoubt/internal/cadence"
 	"github.com/redoubtdb/redoubt/internal/storage/autosnap"
 	"github.com/redoubtdb/redoubt/internal/storage/level"
 	"github.com/redoubtdb/redoubt/internal/telemetry/audit"
@@ -64,6 +65,7 @@ type Engine struct {
 	Dismissing atomic.Bool // the region is a former primary that sends its clients away, see dismiss.go
 	Kept       atomic.Bool // the data has uncommitted writes that a later term may commit, see kept.go
 	Dialect    Dialect
+	Activity   cadence.Activity // commands, applied entries, and background work that needs frequent timers
 
 	ImplicitReadonly bool // replica-implicit-readonly; under the lock
 
@@ -300,6 +302,7 @@ func (e *Engine) Position() wal.Position {
 
 // Apply replays one entry of the log on a replica or in a Standby term, as a whole.
 func (e *Engine) Apply(entry *wal.Entry) error {
+	e.Activity.Note()
 	var units *largeUnits
 	if len(entry.Payload) >= large.From {
 		var err error

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/internal/base/backoff"
+	"github.com/redoubtdb/redoubt/internal/cadence"
 	"github.com/redoubtdb/redoubt/node/command"
 	"github.com/redoubtdb/redoubt/wal"
 )
@@ -68,14 +69,8 @@ type expiryRound struct {
 // ExpireLoop deletes expired keys and fields and logs their deletion, which is
 // how replicas lose them. It runs while this node is the primary.
 func (e *Engine) ExpireLoop(ctx context.Context) {
-	tick := time.NewTicker(expireEvery)
-	defer tick.Stop()
-	for {
-		select {
-		case <-tick.C:
-		case <-ctx.Done():
-			return
-		}
+	e.Activity.Note() // the first round finds out when the next is needed
+	for e.Activity.Sleep(ctx, expireEvery) == nil {
 		for previous := time.Now(); e.WaitRoom(ctx) == nil && e.expiry.inBackground(e, previous); {
 			previous = time.Now()
 			if backoff.Sleep(ctx, expirePause) != nil {
@@ -97,7 +92,11 @@ func (x *expiry) inBackground(e *Engine, previous time.Time) (more bool) {
 	if e.term == nil {
 		return false
 	}
-	if e.beginBatch(now); e.ctx.Mode != command.Primary || x.disabled {
+	e.beginBatch(now)
+	if e.ks.MayHaveDue(e.ctx.Now+2*cadence.IdlePeriod.Milliseconds()) || e.ks.Import().ExportStop() != nil {
+		e.Activity.Note()
+	}
+	if e.ctx.Mode != command.Primary || x.disabled {
 		expireExportStop(e)
 		return false
 	}

@@ -43,6 +43,7 @@ func (e *Engine) runInternalUnit(ctx context.Context, cause wal.Cause, fn func()
 
 // internalUnit runs fn as a unit of its own, and logs its effects even if it fails. It returns their entry, or 0.
 func (e *Engine) internalUnit(cause wal.Cause, fn func() error) (uint64, error) {
+	e.Activity.Note()
 	e.beginBatch(time.Now())
 	e.beginUnit()
 	e.madeBy(cause)

@@ -9,9 +9,9 @@ import (
 const (
 	// lookEvery is how often a node looks at its counters and its heap (Redis's hz 10).
 	lookEvery = 100 * time.Millisecond
-	// publishEvery is how often, in looks, INFO's figures are kept for when a command takes its
+	// publishEvery is how often INFO's figures are kept for when a command takes its
 	// time.
-	publishEvery = 10
+	publishEvery = time.Second
 )
 
 // rate is how fast a counter grows, on average over its last samples.
@@ -64,11 +64,10 @@ func (a *Admin) ResetRates() {
 
 // Run samples the peaks of memory, the rates and the engine's view until ctx ends.
 func (a *Admin) Run(ctx context.Context) error {
-	tick := time.NewTicker(lookEvery)
-	defer tick.Stop()
-	last := time.Now()
+	var last, published time.Time
 	for looks := 0; ; looks++ {
-		if looks%publishEvery == 0 {
+		if time.Since(published) > publishEvery-lookEvery/2 {
+			published = time.Now()
 			a.engine.Publish()
 		}
 		commands, allocated := a.engine.Use()
@@ -83,9 +82,7 @@ func (a *Admin) Run(ctx context.Context) error {
 			a.rates.mu.Unlock()
 		}
 		last = now
-		select {
-		case <-tick.C:
-		case <-ctx.Done():
+		if a.engine.Activity.Sleep(ctx, lookEvery) != nil {
 			return ctx.Err()
 		}
 	}

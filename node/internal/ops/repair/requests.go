@@ -10,6 +10,7 @@ import (
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/base/backoff"
 	"github.com/redoubtdb/redoubt/internal/base/printable"
+	"github.com/redoubtdb/redoubt/internal/cadence"
 	"github.com/redoubtdb/redoubt/internal/storage/verdict"
 	"github.com/redoubtdb/redoubt/node/internal/engine"
 	"github.com/redoubtdb/redoubt/snapshot"
@@ -25,7 +26,7 @@ var (
 
 // serve makes and executes requests until ctx ends.
 func (r *Repairer) serve(ctx context.Context) error {
-	tick := time.NewTicker(considerEvery)
+	tick := cadence.NewTicker(considerEvery)
 	defer tick.Stop()
 	for {
 		var err error

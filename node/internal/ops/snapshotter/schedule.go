@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
+	"github.com/redoubtdb/redoubt/internal/cadence"
 	"github.com/redoubtdb/redoubt/internal/storage/autosnap"
 	"github.com/redoubtdb/redoubt/node/internal/ops/admin"
 )
@@ -25,7 +26,7 @@ const (
 
 // Run takes snapshots until ctx ends.
 func (s *Snapshotter) Run(ctx context.Context) error {
-	tick := time.NewTicker(considerEvery)
+	tick := cadence.NewTicker(considerEvery)
 	defer tick.Stop()
 	for {
 		select {

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
-	"github.com/redoubtdb/redoubt/internal/base/backoff"
 	"github.com/redoubtdb/redoubt/internal/base/wallclock"
+	"github.com/redoubtdb/redoubt/internal/cadence"
 )
 
 const (
@@ -81,7 +81,7 @@ func (k *Keeper) Start(ctx context.Context) (stop func()) {
 	ctx, cancel := context.WithCancel(ctx)
 	var running sync.WaitGroup
 	running.Go(func() {
-		for backoff.Sleep(ctx, lookEvery) == nil {
+		for cadence.Sleep(ctx, lookEvery) == nil {
 			if k.voteDue(time.Now()) {
 				k.vote(ctx)
 			}

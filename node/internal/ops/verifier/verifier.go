@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
+	"github.com/redoubtdb/redoubt/internal/cadence"
 	"github.com/redoubtdb/redoubt/internal/crypto/keyring"
 	"github.com/redoubtdb/redoubt/internal/storage/verdict"
 	"github.com/redoubtdb/redoubt/node/internal/engine/sumpoint"
@@ -99,7 +100,7 @@ func (v *Verifier) Run(ctx context.Context) error {
 func (v *Verifier) await(ctx context.Context, every time.Duration, ready func(*view) bool) error {
 	var tick <-chan time.Time
 	if every > 0 {
-		ticker := time.NewTicker(every)
+		ticker := cadence.NewTicker(every)
 		defer ticker.Stop()
 		tick = ticker.C
 	}
