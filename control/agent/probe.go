@@ -115,6 +115,7 @@ func (c checker) dial(ctx context.Context, a fleet.Assignment) (net.Conn, error)
 		return (&net.Dialer{}).DialContext(ctx, "tcp", c.site.listen(a))
 	}
 	config := &tls.Config{MinVersion: tls.VersionTLS12, ServerName: c.site.Address, NextProtos: []string{tlsfiles.ProbeProtocol}}
+	config.CurvePreferences = []tls.CurveID{tls.X25519, tls.CurveP256} // a post-quantum key would protect nothing here
 	if a.TLS.CA != "" {
 		config.RootCAs = x509.NewCertPool()
 		if !config.RootCAs.AppendCertsFromPEM([]byte(a.TLS.CA)) {

@@ -18,10 +18,6 @@ import (
 // a child until it executes another: /proc/self is whoever asks.
 const selfProgram = "/proc/self/exe"
 
-// pollMillis is how long the end of a process is waited for before it is looked
-// whether to wait any longer.
-const pollMillis = 250
-
 // pidfd is a handle by the kernel's own.
 type pidfd int
 
@@ -45,13 +41,21 @@ func openProcess(pid int, born *birth) handle {
 }
 
 func (p pidfd) wait(ctx context.Context) (bool, error) {
+	// Closing the pipe's other end interrupts the wait.
+	ended, end, err := os.Pipe()
+	if err != nil {
+		return false, fmt.Errorf("watch process: %w", err)
+	}
+	defer ended.Close()
+	defer end.Close()
+	defer context.AfterFunc(ctx, func() { end.Close() })()
 	for ctx.Err() == nil {
-		fds := []unix.PollFd{{Fd: int32(p), Events: unix.POLLIN}}
-		n, err := unix.Poll(fds, pollMillis)
+		fds := []unix.PollFd{{Fd: int32(p), Events: unix.POLLIN}, {Fd: int32(ended.Fd()), Events: unix.POLLIN}}
+		_, err := unix.Poll(fds, -1)
 		switch {
 		case err != nil && !errors.Is(err, unix.EINTR):
 			return false, fmt.Errorf("watch process: %w", err)
-		case err != nil || n == 0:
+		case err != nil || fds[0].Revents == 0:
 		case fds[0].Revents&unix.POLLNVAL != 0: // says nothing of the process
 			return false, fmt.Errorf("watch process: %w", unix.EBADF)
 		default:

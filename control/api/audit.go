@@ -14,6 +14,7 @@ import (
 	"github.com/redoubtdb/redoubt/control/spec"
 	"github.com/redoubtdb/redoubt/control/token"
 	"github.com/redoubtdb/redoubt/control/wire"
+	"github.com/redoubtdb/redoubt/internal/cadence"
 	"github.com/redoubtdb/redoubt/internal/telemetry/audit"
 )
 
@@ -171,7 +172,7 @@ func (a *API) keepAudit(ctx context.Context) {
 	for ctx.Err() == nil {
 		a.announceTokens(ctx)
 		select {
-		case <-time.After(auditEvery):
+		case <-time.After(cadence.Until(auditEvery)):
 		case <-ctx.Done():
 		}
 		a.floods.record(a.access.Audit)

@@ -10,7 +10,7 @@ import (
 	"github.com/redoubtdb/redoubt/control/reconcile"
 	"github.com/redoubtdb/redoubt/internal/app/health"
 	"github.com/redoubtdb/redoubt/internal/app/recovery/controlstate"
-	"github.com/redoubtdb/redoubt/internal/base/backoff"
+	"github.com/redoubtdb/redoubt/internal/cadence"
 )
 
 // recordFinding stores a finding for package health, or deletes it if the value is empty. It retries until ctx ends.
@@ -31,7 +31,10 @@ func (p *Plane) reportHalts(ctx context.Context, f reconcile.Fence) {
 		p.recordFinding(ctx, f, health.HaltedKey, "")
 		return
 	}
-	for recorded := "unknown"; ctx.Err() == nil; _ = backoff.Sleep(ctx, time.Second) {
+	for recorded := "unknown"; ctx.Err() == nil; _ = cadence.Sleep(ctx, time.Second) {
+		if recorded == "" && !p.cfg.State.Halted() {
+			continue // unlessHalted keeps checking
+		}
 		why := recorded
 		if err := p.cfg.State.Check(ctx); err == nil {
 			why = ""

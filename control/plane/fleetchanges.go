@@ -5,9 +5,11 @@ import (
 	"maps"
 	"reflect"
 	"slices"
+	"time"
 
 	"github.com/redoubtdb/redoubt/control/fleet"
 	"github.com/redoubtdb/redoubt/control/reconcile"
+	"github.com/redoubtdb/redoubt/internal/etcd/etcdwatch"
 )
 
 var _ reconcile.ClusterWatcher = nodes{}
@@ -15,7 +17,15 @@ var _ reconcile.ClusterWatcher = nodes{}
 // WatchClusters implements reconcile.ClusterWatcher.
 func (n nodes) WatchClusters(ctx context.Context, changed func(cluster string)) error {
 	var last fleet.Overview
+	var audited time.Time
 	return n.fleet.Watch(ctx, func(next fleet.Overview) {
+		// Each of the fleet's watches reports its own audit. One pass over all clusters in each period is enough.
+		if reflect.DeepEqual(last, next) {
+			if time.Since(audited) < etcdwatch.DefaultAudit*9/10 {
+				return
+			}
+			audited = time.Now()
+		}
 		for _, cluster := range changedClusters(last, next) {
 			changed(cluster)
 		}

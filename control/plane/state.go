@@ -8,7 +8,7 @@ import (
 
 	"github.com/redoubtdb/redoubt/control/reconcile"
 	"github.com/redoubtdb/redoubt/internal/app/recovery/controlstate"
-	"github.com/redoubtdb/redoubt/internal/base/backoff"
+	"github.com/redoubtdb/redoubt/internal/cadence"
 )
 
 const (
@@ -25,7 +25,7 @@ func (p *Plane) unlessHalted(ctx context.Context, work func(context.Context) err
 		return work(ctx)
 	}
 	for state.Check(ctx) != nil {
-		if err := backoff.Sleep(ctx, haltPoll); err != nil {
+		if err := cadence.Sleep(ctx, haltPoll); err != nil {
 			return err
 		}
 	}
@@ -34,7 +34,7 @@ func (p *Plane) unlessHalted(ctx context.Context, work func(context.Context) err
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	watcher.Go(func() {
-		for backoff.Sleep(ctx, haltPoll) == nil {
+		for cadence.Sleep(ctx, haltPoll) == nil {
 			if err := state.Check(ctx); errors.Is(err, controlstate.ErrHalted) {
 				cancel(err)
 			}

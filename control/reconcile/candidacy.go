@@ -8,7 +8,7 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
-	"github.com/redoubtdb/redoubt/internal/base/backoff"
+	"github.com/redoubtdb/redoubt/internal/cadence"
 )
 
 const (
@@ -48,7 +48,7 @@ func (c *candidacy) announce(ctx context.Context, fit bool) (err error) {
 // watch keeps the announcement current. It returns when ctx ends, or when the leader should resign. Because they
 // announce it, unfit candidates do not pass the role back and forth.
 func (c *candidacy) watch(ctx context.Context, fit func() bool) error {
-	for backoff.Sleep(ctx, fitnessEvery) == nil {
+	for cadence.Sleep(ctx, fitnessEvery) == nil {
 		if ok := fit(); c.announce(ctx, ok) != nil || ok || !c.elected.Load() {
 			continue // the session ends if etcd stays unavailable
 		}

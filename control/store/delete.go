@@ -80,7 +80,7 @@ func (c *Collection[S]) Delete(ctx context.Context, by, name string, o DeleteOpt
 			ops = []clientv3.Op{c.put(name, gone)}
 		}
 		if c.kind.name == wire.Clusters {
-			ops = append(ops, clientv3.OpDelete(importsPrefix+name))
+			ops = append(ops, clientv3.OpDelete(ImportsPrefix+name))
 		}
 		more, also, err := final.writes(ctx, c.s, by)
 		if err != nil {

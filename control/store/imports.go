@@ -12,9 +12,9 @@ import (
 	"github.com/redoubtdb/redoubt/control/wire"
 )
 
-// importsPrefix has each cluster's import. It is no part of the cluster's resource, which an older
+// ImportsPrefix has each cluster's import. It is no part of the cluster's resource, which an older
 // control plane would write back without it.
-const importsPrefix = root + "imports/"
+const ImportsPrefix = root + "imports/"
 
 // Import is a cluster's import from running servers, as it is kept.
 type Import struct {
@@ -45,13 +45,13 @@ type ImportLogin struct {
 
 // ImportRevisions has, by cluster, a number that changes with its import.
 func (s *Store) ImportRevisions(ctx context.Context) (map[string]int64, error) {
-	resp, err := s.etcd.Get(ctx, importsPrefix, clientv3.WithPrefix(), clientv3.WithKeysOnly())
+	resp, err := s.etcd.Get(ctx, ImportsPrefix, clientv3.WithPrefix(), clientv3.WithKeysOnly())
 	if err != nil {
 		return nil, fmt.Errorf("list imports: %w", err)
 	}
 	all := map[string]int64{}
 	for _, kv := range resp.Kvs {
-		all[strings.TrimPrefix(string(kv.Key), importsPrefix)] = kv.ModRevision
+		all[strings.TrimPrefix(string(kv.Key), ImportsPrefix)] = kv.ModRevision
 	}
 	return all, nil
 }
@@ -74,7 +74,7 @@ func (s *Store) ChangeImport(ctx context.Context, f *Fence, cluster string, chan
 			return true, err
 		}
 		next.Updated = s.time()
-		ops := []clientv3.Op{put(importsPrefix+cluster, next)}
+		ops := []clientv3.Op{put(ImportsPrefix+cluster, next)}
 		if event != nil {
 			event.ID, event.Time, event.Resource = newID(), next.Updated, s.Clusters.ref(cluster)
 			ops = append(ops, put(s.Events.key(event.ID), event))
@@ -101,7 +101,7 @@ func (s *Store) readImport(ctx context.Context, cluster string) (i Import, _ []c
 	if err != nil {
 		return i, nil, err
 	}
-	key, mod := importsPrefix+cluster, int64(0)
+	key, mod := ImportsPrefix+cluster, int64(0)
 	resp, err := s.etcd.Get(ctx, key)
 	if err == nil && len(resp.Kvs) > 0 {
 		mod, err = resp.Kvs[0].ModRevision, json.Unmarshal(resp.Kvs[0].Value, &i)
@@ -117,6 +117,6 @@ func (s *Store) readImport(ctx context.Context, cluster string) (i Import, _ []c
 
 // DropImport removes an import whose cluster an older control plane has deleted, if it still has a revision.
 func (s *Store) DropImport(ctx context.Context, f Fence, cluster string, revision int64) error {
-	_, err := s.fenced(ctx, f, []clientv3.Cmp{unchanged(importsPrefix+cluster, revision)}, clientv3.OpDelete(importsPrefix+cluster))
+	_, err := s.fenced(ctx, f, []clientv3.Cmp{unchanged(ImportsPrefix+cluster, revision)}, clientv3.OpDelete(ImportsPrefix+cluster))
 	return err
 }

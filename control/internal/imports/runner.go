@@ -10,6 +10,7 @@ import (
 	"github.com/redoubtdb/redoubt/control/internal/jobs"
 	"github.com/redoubtdb/redoubt/control/store"
 	"github.com/redoubtdb/redoubt/internal/crypto/keywrap"
+	"github.com/redoubtdb/redoubt/internal/etcd/etcdwatch"
 )
 
 const (
@@ -32,16 +33,23 @@ type Runner struct {
 // Run works until ctx ends, and returns when all that it began has ended.
 func (r *Runner) Run(ctx context.Context) {
 	var started map[string]int64 // the revision that each cluster's last job began with
+	changes := etcdwatch.NewFlag(ctx, r.Etcd, store.ImportsPrefix)
+	defer changes.Close()
 	jobs.Poll(ctx, listEvery, func(runner *jobs.Runner) {
+		if !changes.Take() {
+			return
+		}
 		ctx, cancel := context.WithTimeout(ctx, etcdWithin)
 		defer cancel()
 		revisions, err := r.Store.ImportRevisions(ctx)
 		if err != nil {
+			changes.Raise()
 			return // the reconciler reports that etcd is unavailable
 		}
 		for cluster, revision := range revisions {
 			if revision != started[cluster] && !runner.Start(r.job(cluster, revision)) {
 				revisions[cluster] = started[cluster] // still due when the running job ends
+				changes.Raise()
 			}
 		}
 		started = revisions

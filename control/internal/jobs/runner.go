@@ -5,7 +5,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/redoubtdb/redoubt/internal/base/backoff"
+	"github.com/redoubtdb/redoubt/internal/cadence"
 )
 
 // spreadSlots bounds the requests and clean-ups that jobs with Job.Spread cause on this machine.
@@ -37,12 +37,12 @@ func NewRunner(ctx context.Context, slots int) *Runner {
 	return &Runner{ctx: ctx, slots: make(chan struct{}, slots), spread: make(chan struct{}, spreadSlots), clusters: map[string]*clusterJobs{}}
 }
 
-// Poll calls startDue with a Runner of one slot, at once and then after every interval. It returns when ctx and all
+// Poll calls startDue with a Runner of one slot, at once and then once in every interval. It returns when ctx and all
 // jobs have ended.
 func Poll(ctx context.Context, interval time.Duration, startDue func(*Runner)) {
 	r := NewRunner(ctx, 1)
 	defer r.Wait()
-	for ; ctx.Err() == nil; _ = backoff.Sleep(ctx, interval) {
+	for ; ctx.Err() == nil; _ = cadence.Sleep(ctx, interval) {
 		startDue(r)
 	}
 }

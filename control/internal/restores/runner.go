@@ -11,6 +11,7 @@ import (
 	"github.com/redoubtdb/redoubt/control/internal/jobs"
 	"github.com/redoubtdb/redoubt/control/store"
 	"github.com/redoubtdb/redoubt/internal/base/wallclock"
+	"github.com/redoubtdb/redoubt/internal/etcd/etcdwatch"
 	"github.com/redoubtdb/redoubt/internal/telemetry/audit"
 )
 
@@ -38,8 +39,17 @@ type Runner struct {
 
 // Run works until ctx ends, and returns when all that it began has ended.
 func (r *Runner) Run(ctx context.Context) {
+	changes := etcdwatch.NewFlag(ctx, r.Etcd, prefix)
+	defer changes.Close()
 	jobs.Poll(ctx, pollEvery, func(runner *jobs.Runner) {
-		for _, j := range r.activeJobs(ctx) {
+		if !changes.Take() {
+			return
+		}
+		active, err := r.activeJobs(ctx)
+		if err != nil || len(active) > 0 { // the reconciler reports that etcd is unavailable
+			changes.Raise()
+		}
+		for _, j := range active {
 			runner.Start(jobs.Job{Cluster: j.Cluster.Name, Name: "restore", Resumable: true, Run: func(ctx context.Context, _ func(any)) (any, error) {
 				(&attempt{Runner: r, job: j}).run(ctx)
 				return nil, nil // the outcome is in the stored job
@@ -48,14 +58,13 @@ func (r *Runner) Run(ctx context.Context) {
 	})
 }
 
-// activeJobs lists the jobs that need work, and deletes those that have ended long ago or whose cluster is gone. It
-// ignores errors, which the reconciler reports.
-func (r *Runner) activeJobs(ctx context.Context) (active []*job) {
+// activeJobs lists the jobs that need work, and deletes those that have ended long ago or whose cluster is gone.
+func (r *Runner) activeJobs(ctx context.Context) (active []*job, _ error) {
 	ctx, cancel := context.WithTimeout(ctx, etcdWithin)
 	defer cancel()
 	resp, err := r.Etcd.Get(ctx, prefix, clientv3.WithPrefix())
 	if err != nil {
-		return nil
+		return nil, err
 	}
 	for _, kv := range resp.Kvs {
 		switch j := new(job); {
@@ -67,7 +76,7 @@ func (r *Runner) activeJobs(ctx context.Context) (active []*job) {
 			_, _ = r.Etcd.Txn(ctx).If(r.Leader, clientv3.Compare(clientv3.ModRevision(key), "=", kv.ModRevision)).Then(clientv3.OpDelete(key)).Commit()
 		}
 	}
-	return active
+	return active, nil
 }
 
 // isGone reports whether a cluster is known to have been deleted.

@@ -15,6 +15,8 @@ import (
 
 	"github.com/redoubtdb/redoubt/control/reconcile"
 	"github.com/redoubtdb/redoubt/internal/base/backoff"
+	"github.com/redoubtdb/redoubt/internal/cadence"
+	"github.com/redoubtdb/redoubt/internal/etcd/etcdwatch"
 )
 
 const (
@@ -32,16 +34,20 @@ const (
 func (p *Pool) Help(ctx context.Context) {
 	var running sync.WaitGroup
 	defer running.Wait()
-	for backoff.Sleep(ctx, helpEvery) == nil {
-		if !p.Clock.Verdict().Believed() || !p.Fit() {
+	tasks := etcdwatch.NewFlag(ctx, p.cfg.Etcd, tasksPrefix)
+	defer tasks.Close()
+	for cadence.Sleep(ctx, helpEvery) == nil {
+		if !p.Clock.Verdict().Believed() || !p.Fit() || !tasks.Take() {
 			continue
 		}
 		// Only the newest task can be unclaimed.
 		resp, err := p.txn(ctx, nil, clientv3.OpGet(tasksPrefix, clientv3.WithLastCreate()...))
 		if err != nil {
+			tasks.Raise()
 			continue // the election reports that etcd is unavailable
 		}
 		for _, kv := range resp.Responses[0].GetResponseRange().Kvs {
+			tasks.Raise() // this helper may have room for it later
 			var r record
 			if json.Unmarshal(kv.Value, &r) != nil || r.Claimed || r.Version != p.cfg.Version || r.Leader == p.instance ||
 				!p.reserve(r.Needs, func(l load) bool { return l.helperTakes(r.Needs) }) {

@@ -9,7 +9,8 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/redoubtdb/redoubt/internal/base/backoff"
+	"github.com/redoubtdb/redoubt/internal/cadence"
+	"github.com/redoubtdb/redoubt/internal/etcd/etcdwatch"
 )
 
 const (
@@ -71,6 +72,13 @@ func (k *Keeper) Check(ctx context.Context) error {
 	}
 }
 
+// Halted reports whether the last Check or Save has found that the control plane may not act.
+func (k *Keeper) Halted() bool {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	return k.halted != nil
+}
+
 // advance trusts a marker, unless a later one is trusted.
 func (k *Keeper) advance(m marker) {
 	k.mu.Lock()
@@ -106,10 +114,16 @@ func (k *Keeper) Save(ctx context.Context) error {
 	return err
 }
 
-// Run saves each change until ctx ends.
-func (k *Keeper) Run(ctx context.Context) {
+// Run saves each change until ctx ends. Only the leader polls the whole state. The others read it when the
+// control plane's own keys have changed, and at each audit of that watch.
+func (k *Keeper) Run(ctx context.Context, leads func() bool) {
+	changes := etcdwatch.NewFlag(ctx, k.backup.etcd, controlPrefix)
+	defer changes.Close()
 	var logged time.Time
-	for ; ctx.Err() == nil; _ = backoff.Sleep(ctx, pollEvery) {
+	for ; ctx.Err() == nil; _ = cadence.Sleep(ctx, pollEvery) {
+		if !changes.Take() && !leads() && logged.IsZero() && k.mayAct(ctx) {
+			continue
+		}
 		switch err := k.saveIfDue(ctx); {
 		case err == nil && !logged.IsZero():
 			logged = time.Time{}
@@ -119,6 +133,12 @@ func (k *Keeper) Run(ctx context.Context) {
 			k.backup.log.Error("cannot save the control plane's state to the bucket", "err", err)
 		}
 	}
+}
+
+func (k *Keeper) mayAct(ctx context.Context) bool {
+	ctx, cancel := context.WithTimeout(ctx, saveTimeout)
+	defer cancel()
+	return k.Check(ctx) == nil
 }
 
 func (k *Keeper) saveIfDue(ctx context.Context) error {
