@@ -11,6 +11,7 @@ import (
 	"github.com/redoubtdb/redoubt/internal/app/machine/peer"
 	"github.com/redoubtdb/redoubt/internal/app/machine/rolemove"
 	"github.com/redoubtdb/redoubt/internal/base/backoff"
+	"github.com/redoubtdb/redoubt/internal/cadence"
 )
 
 const (
@@ -81,7 +82,7 @@ func WatchFitness(ctx context.Context, dir home.Dir) (latest func() rolemove.Rep
 	watching.Go(func() {
 		server := peer.NewClient(dir)
 		defer server.Close()
-		for ; ctx.Err() == nil; _ = backoff.Sleep(ctx, measureEvery) {
+		for ; ctx.Err() == nil; _ = cadence.Sleep(ctx, measureEvery) {
 			if r, err := peer.Fitness.Call(ctx, server, state.Self, peer.None{}); err == nil {
 				last.Store(&r)
 			}

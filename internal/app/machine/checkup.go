@@ -12,6 +12,7 @@ import (
 	"github.com/redoubtdb/redoubt/control/wire"
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/app/health"
+	"github.com/redoubtdb/redoubt/internal/app/health/probe"
 	"github.com/redoubtdb/redoubt/internal/app/machine/home"
 	"github.com/redoubtdb/redoubt/internal/app/machine/peer"
 	"github.com/redoubtdb/redoubt/internal/app/machine/roster"
@@ -22,9 +23,10 @@ import (
 // checkup gathers the facts of an installation's health. It needs neither etcd nor the API, and is not safe for
 // concurrent use.
 type checkup struct {
-	etcd      *clientv3.Client
-	peers     peer.Client
-	observers map[string]*observer.Observer // by cluster; kept between checks
+	etcd        *clientv3.Client
+	peers       peer.Client
+	observers   map[string]*observer.Observer // by cluster; kept between checks
+	observerTTL time.Duration                 // of their registrations; 0: the default
 }
 
 // facts covers all machines, and all clusters unless only names one.
@@ -38,7 +40,7 @@ func (c *checkup) facts(ctx context.Context, state home.State, only string) heal
 		}
 		f.Fleet = health.Gather(ctx, c.etcd, only, func(name string) *observer.Observer {
 			if used[name] = c.observers[name]; used[name] == nil {
-				used[name] = observer.New(etcdfence.Open(c.etcd, name, 0, etcdfence.Options{}))
+				used[name] = observer.New(etcdfence.Open(c.etcd, name, 0, etcdfence.Options{NodeTTL: c.observerTTL}))
 			}
 			delete(c.observers, name)
 			return used[name]
@@ -53,7 +55,7 @@ func (c *checkup) facts(ctx context.Context, state home.State, only string) heal
 func (c *checkup) release() {
 	var all sync.WaitGroup
 	for _, o := range c.observers {
-		all.Go(func() { _ = o.Close() }) // a registration that stays expires with its lease
+		all.Go(func() { probe.Unregister(o) })
 	}
 	all.Wait()
 	c.observers = nil

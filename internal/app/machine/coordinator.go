@@ -36,6 +36,7 @@ type coordinator struct {
 	newer  *atomic.Pointer[roster.View] // see supervisor
 
 	fitness func() rolemove.Report // of this machine
+	checked *atomic.Pointer[lastCheck]
 }
 
 func leads(ctx context.Context, local member.Local) bool {
@@ -56,6 +57,16 @@ func (c coordinator) survey(ctx context.Context) (roster.Survey, error) {
 		}
 	}
 	return s, nil
+}
+
+// memberChanger returns a task that calls changeMembers, unless the last check and a survey show no need.
+func (c coordinator) memberChanger(survey func(context.Context, roster.View) roster.Survey) func(context.Context) error {
+	return func(ctx context.Context) error {
+		if c.checked.Load().membersAreSettled(ctx, survey) {
+			return nil
+		}
+		return c.changeMembers(ctx)
+	}
 }
 
 // changeMembers takes the next step of roster.Plan, if this machine is etcd's leader.
@@ -130,6 +141,9 @@ func forget(ctx context.Context, etcd *clientv3.Client, m roster.Machine) error 
 func (c coordinator) spaceReclaimer() func(context.Context) error {
 	var next time.Time
 	return func(ctx context.Context) error {
+		if c.checked.Load().spaceIsFine() {
+			return nil
+		}
 		ctx, cancel := context.WithTimeout(ctx, defragTimeout)
 		defer cancel()
 		switch h, err := memberHealth(ctx, c.local); {
@@ -172,7 +186,11 @@ func (c coordinator) heartbeat(report func(error)) func(context.Context) error {
 	var saved roster.View
 	var last time.Time
 	return func(ctx context.Context) error {
-		if !leads(ctx, c.local) {
+		known := c.checked.Load()
+		if known.recent() && known.health.Leader && known.view.Same(saved) && time.Since(last) < founding.HeartbeatEvery {
+			return nil
+		}
+		if known.follows() || !leads(ctx, c.local) {
 			saved = roster.View{}
 			c.hints.yield()
 			report(nil)
@@ -189,7 +207,7 @@ func (c coordinator) heartbeat(report func(error)) func(context.Context) error {
 			err = c.hints.bucket.SaveMachines(ctx, v.Machines)
 		}
 		if report(err); err == nil {
-			saved, last = v, time.Now()
+			saved, last = v, began.Add(-tick/2) // so that the next one does not just miss its tick
 			err = roster.RecordHeartbeat(ctx, c.local.Client, began)
 		}
 		return err

@@ -74,6 +74,7 @@ func (s *supervisor) pointTo(v roster.View) error {
 	s.setEndpoints(v)
 	file := s.dir.Path(home.Members)
 	if urls, err := etcdmember.Read(file); err == nil && slices.Equal(slices.Sorted(slices.Values(urls)), v.Endpoints()) {
+		_ = etcdmember.Confirm(file) // or else each process asks etcd
 		return nil
 	}
 	return etcdmember.Write(file, v.Endpoints())
@@ -153,9 +154,11 @@ func (s *supervisor) checkMember(ctx context.Context, v roster.View, status *ros
 	}
 	h, err := memberHealth(ctx, s.local)
 	if err != nil {
+		s.checked.Store(nil)
 		s.log.Debug("the etcd member is not healthy", "err", err)
 		return errors.New("waiting for its etcd member")
 	}
+	s.checked.Store(&lastCheck{time.Now(), v, h})
 	if status.Serving = h.ID; h.Full {
 		return errors.New("etcd is full: if that lasts, check that logs reach the bucket, or raise --etcd-quota")
 	}

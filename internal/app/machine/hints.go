@@ -11,7 +11,7 @@ import (
 	"github.com/redoubtdb/redoubt/internal/app/machine/home"
 	"github.com/redoubtdb/redoubt/internal/app/machine/member"
 	"github.com/redoubtdb/redoubt/internal/app/machine/roster"
-	"github.com/redoubtdb/redoubt/internal/base/backoff"
+	"github.com/redoubtdb/redoubt/internal/cadence"
 )
 
 // A machine reads the bucket's hints every hintsEvery, and every searchEvery while it has no quorum.
@@ -56,7 +56,7 @@ func (h *hintCache) run(ctx context.Context, state home.State, hasQuorum func() 
 		if state.Moved && h.bucket.Announce(limited, state.Self) == nil {
 			state.Moved = false
 		}
-		if cancel(); backoff.Sleep(ctx, searchEvery) != nil {
+		if cancel(); cadence.Sleep(ctx, searchEvery) != nil {
 			return
 		}
 	}

@@ -10,7 +10,7 @@ import (
 	"github.com/redoubtdb/redoubt/control/wire"
 	"github.com/redoubtdb/redoubt/internal/app/machine/rolemove"
 	"github.com/redoubtdb/redoubt/internal/app/machine/roster"
-	"github.com/redoubtdb/redoubt/internal/base/backoff"
+	"github.com/redoubtdb/redoubt/internal/cadence"
 )
 
 // resign passes etcd's leadership to the fittest healthy voter, if this machine has it and there is one.
@@ -51,7 +51,7 @@ func (c coordinator) moveLeader(ctx context.Context, v roster.View, to string, t
 // can do that, and one that hangs altogether loses an election instead. A slow leader makes requests time out, so
 // this uses the saved view, and does not wait for a quorum or take the roster's lock.
 func (c coordinator) watchLeadership(ctx context.Context, saved func() roster.View, history *moveHistory) {
-	for backoff.Sleep(ctx, tick/2) == nil {
+	for cadence.Sleep(ctx, tick/2) == nil {
 		if !c.fitness().SlowDisk() {
 			continue
 		}

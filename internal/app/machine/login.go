@@ -19,6 +19,9 @@ import (
 // loginCreator, followed by a machine's ID, is the creator of that machine's API token.
 const loginCreator = "redoubt server "
 
+// tokensPrefix is where package token keeps the API's tokens.
+const tokensPrefix = "/redoubt-control/tokens/"
+
 // ensureLogin creates the admin token for commands on this machine, unless the saved one is valid.
 func ensureLogin(ctx context.Context, etcd *clientv3.Client, dir home.Dir, self roster.Machine) error {
 	tokens := token.Open(etcd)

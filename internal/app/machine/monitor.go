@@ -26,17 +26,17 @@ func (s *supervisor) monitor(ctx context.Context) {
 		recovering := func() bool { return s.state().View.Recovering }
 		s.meter.prober.Run(ctx, probe.Config{Etcd: s.etcd, Address: s.self.Address, Paused: recovering, Metrics: s.cfg.ProbeMetrics, ClosedPort: guard.ProbeAddr})
 	})
-	meters.Go(func() { s.meter.watchMachine(ctx, s.dir, s.local, serving) })
+	meters.Go(func() { s.meter.watchMachine(ctx, s.dir, s.recentHealth, serving) })
 	meters.Go(func() { s.meter.watchChildren(ctx, s.dir) })
 	meters.Go(func() { s.meter.watchLifecycle(ctx, s.bucket) })
 	meters.Go(func() { s.meter.bucketClock.follow(ctx, s.witnesses.bucket) })
 	meters.Go(func() { s.meter.watchBucket(ctx, s.readBucket) })
-	c := checkup{etcd: s.etcd, peers: s.peers}
+	c := checkup{etcd: s.etcd, peers: s.peers, observerTTL: time.Minute}
 	defer c.release()
 	var last wire.Health
 	for backoff.Sleep(ctx, healthEvery) == nil {
 		var h wire.Health
-		if s.status.Load().Quorum && (!serving() || !leads(ctx, s.local)) {
+		if s.status.Load().Quorum && (!serving() || s.checked.Load().follows() || !leads(ctx, s.local)) {
 			h = published(ctx, s.etcd)
 		}
 		if health.Age(h, time.Now()) < health.MaxAge/2 {

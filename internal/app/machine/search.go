@@ -143,7 +143,7 @@ func (s *supervisor) search(ctx context.Context, known roster.View, unread error
 // exchangeClocks learns the clocks of etcd's members, and advances that of its own.
 func (s *supervisor) exchangeClocks(ctx context.Context) error {
 	v := s.state().View
-	survey, _ := s.peers.Survey(ctx, roster.View{Machines: slices.Concat(v.With(roster.Voter), v.With(roster.Learner))})
+	survey := s.survey(ctx, roster.View{Machines: slices.Concat(v.With(roster.Voter), v.With(roster.Learner))})
 	for _, other := range survey.Statuses {
 		s.clock.Learn(other.Clock)
 	}

@@ -18,6 +18,7 @@ import (
 	"github.com/redoubtdb/redoubt/control/fleet"
 	"github.com/redoubtdb/redoubt/internal/app/machine/home"
 	"github.com/redoubtdb/redoubt/internal/app/machine/roster"
+	"github.com/redoubtdb/redoubt/internal/etcd/etcdwatch"
 	"github.com/redoubtdb/redoubt/node"
 )
 
@@ -28,6 +29,9 @@ type services struct {
 	agent, control *process
 	// The start times of the agent that has registered, and of the control plane that has answered.
 	registered, answered time.Time
+
+	tokens *etcdwatch.Flag
+	login  string // the saved API token, as of the last successful ensureLogin
 }
 
 func (s *services) stop() {
@@ -39,12 +43,16 @@ func (s *services) stop() {
 
 // tend starts the services, and returns an error until they work. During a recovery, no control plane runs.
 func (s *services) tend(ctx context.Context, state home.State) error {
-	s.agent.ensure(s.agentArgs(state))
+	if !s.agent.running() { // the arguments take a dozen files to compute
+		s.agent.ensure(s.agentArgs(state))
+	}
 	if state.View.Recovering {
 		s.control.stop()
 		return s.checkAgent(ctx, state.Self)
 	}
-	s.control.ensure(s.controlArgs(state))
+	if !s.control.running() {
+		s.control.ensure(s.controlArgs(state))
+	}
 	return cmp.Or(s.checkAgent(ctx, state.Self), s.checkControl(ctx, state))
 }
 
@@ -111,10 +119,15 @@ func (s *services) checkAgent(ctx context.Context, self roster.Machine) error {
 func (s *services) checkControl(ctx context.Context, state home.State) error {
 	ctx, cancel := context.WithTimeout(ctx, etcdTimeout)
 	defer cancel()
-	if err := ensureLogin(ctx, s.etcd, s.cfg.Dir, state.Self); err != nil {
-		return fmt.Errorf("cannot create its API token: %w", err)
+	answered := s.control.running() && s.answered.Equal(s.control.started)
+	if saved, err := s.cfg.Dir.APIToken(); s.tokens.Take() || !answered || err != nil || saved != s.login {
+		if err := ensureLogin(ctx, s.etcd, s.cfg.Dir, state.Self); err != nil {
+			s.tokens.Raise()
+			return fmt.Errorf("cannot create its API token: %w", err)
+		}
+		s.login = saved
 	}
-	if s.control.running() && s.answered.Equal(s.control.started) {
+	if answered {
 		return nil
 	}
 	api, err := openAPI(s.cfg.Dir, state)

@@ -27,7 +27,9 @@ import (
 	"github.com/redoubtdb/redoubt/internal/app/machine/roster"
 	"github.com/redoubtdb/redoubt/internal/base/backoff"
 	"github.com/redoubtdb/redoubt/internal/base/wallclock"
+	"github.com/redoubtdb/redoubt/internal/cadence"
 	"github.com/redoubtdb/redoubt/internal/crypto/pki"
+	"github.com/redoubtdb/redoubt/internal/etcd/etcdwatch"
 	"github.com/redoubtdb/redoubt/internal/telemetry/audit"
 	"github.com/redoubtdb/redoubt/node"
 	"github.com/redoubtdb/redoubt/s3segments"
@@ -103,6 +105,7 @@ type supervisor struct {
 	saved  atomic.Pointer[home.State]
 	newer  atomic.Pointer[roster.View] // a later generation, seen while this one still has a quorum
 
+	checked  atomic.Pointer[lastCheck]
 	vetted   atomic.Bool // see vet
 	meter    meter
 	moves    moveHistory
@@ -183,7 +186,7 @@ func (s *supervisor) run(ctx context.Context) error {
 	defer stopListening()
 	var background sync.WaitGroup
 	c := s.coordinator()
-	background.Go(func() { s.repeat(ctx, tick/2, "cannot change etcd's members yet", c.changeMembers) })
+	background.Go(func() { s.repeat(ctx, tick/2, "cannot change etcd's members yet", c.memberChanger(s.survey)) })
 	background.Go(func() { s.repeat(ctx, 2*tick, "cannot reclaim space in etcd", c.spaceReclaimer()) })
 	background.Go(func() {
 		s.repeat(ctx, tick, "cannot write the heartbeat to the bucket", c.heartbeat(s.meter.noteHeartbeat))
@@ -200,6 +203,8 @@ func (s *supervisor) run(ctx context.Context) error {
 	background.Go(func() { s.witnesses.watch(ctx, s.log) })
 	background.Go(func() { s.finishRestart(ctx) })
 	background.Go(func() { s.followRevisions(ctx) })
+	s.services.tokens = etcdwatch.NewFlag(ctx, s.etcd, tokensPrefix)
+	defer s.services.tokens.Close()
 	for pause := fastTick; backoff.Sleep(ctx, pause) == nil; {
 		var status roster.Status
 		s.mu.Lock()
@@ -208,7 +213,7 @@ func (s *supervisor) run(ctx context.Context) error {
 			s.publish(status, problem)
 		}
 		s.mu.Unlock()
-		if pause = tick; problem != nil {
+		if pause = cadence.Until(tick); problem != nil {
 			pause = fastTick
 		}
 	}
@@ -218,7 +223,7 @@ func (s *supervisor) run(ctx context.Context) error {
 
 // repeat runs a task while etcd has a quorum, and logs each new error.
 func (s *supervisor) repeat(ctx context.Context, every time.Duration, failure string, task func(context.Context) error) {
-	for logged := (loggedErrors{}); backoff.Sleep(ctx, every) == nil; {
+	for logged := (loggedErrors{}); cadence.Sleep(ctx, every) == nil; {
 		if !s.status.Load().Quorum {
 			continue
 		}
@@ -234,7 +239,7 @@ func (s *supervisor) state() home.State { return *s.saved.Load() }
 
 func (s *supervisor) coordinator() coordinator {
 	events := store.Attach(s.etcd, store.Options{}).Events
-	return coordinator{self: s.self, local: s.local, peers: s.peers, hints: s.hints, events: events, log: s.log, newer: &s.newer, fitness: s.fitness}
+	return coordinator{self: s.self, local: s.local, peers: s.peers, hints: s.hints, events: events, log: s.log, newer: &s.newer, fitness: s.fitness, checked: &s.checked}
 }
 
 // update changes the state, on disk first.

@@ -12,7 +12,7 @@ import (
 	"github.com/redoubtdb/redoubt/internal/app/machine/peer"
 	"github.com/redoubtdb/redoubt/internal/app/machine/rolemove"
 	"github.com/redoubtdb/redoubt/internal/app/machine/roster"
-	"github.com/redoubtdb/redoubt/internal/base/backoff"
+	"github.com/redoubtdb/redoubt/internal/cadence"
 )
 
 // A machine that suspects a primary tells all machines, and those with a replica of that shard review it. So the
@@ -29,7 +29,7 @@ const (
 
 // reportSuspects complains of the primaries that this machine's prober suspects, until ctx ends.
 func (s *supervisor) reportSuspects(ctx context.Context) {
-	for told := map[rolemove.Shard]time.Time{}; backoff.Sleep(ctx, tick/2) == nil; {
+	for told := map[rolemove.Shard]time.Time{}; cadence.Sleep(ctx, tick/2) == nil; {
 		maps.DeleteFunc(told, func(_ rolemove.Shard, at time.Time) bool { return time.Since(at) >= complainEvery })
 		var suspects []rolemove.Shard
 		for cluster, numbers := range s.meter.prober.Suspects(suspectAfter) {

@@ -7,10 +7,11 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/internal/app/health"
+	"github.com/redoubtdb/redoubt/internal/app/machine/member"
 	"github.com/redoubtdb/redoubt/internal/telemetry/condition"
 )
 
-const syncHistogram = "etcd_disk_wal_fsync_duration_seconds"
+const syncHistogram = member.SyncDuration
 
 // syncMeter follows the fsync calls of the local etcd member in its metrics, and so adds no writes of its own.
 type syncMeter struct {

@@ -20,6 +20,7 @@ import (
 	"github.com/redoubtdb/redoubt/internal/app/machine/rolemove"
 	"github.com/redoubtdb/redoubt/internal/base/backoff"
 	"github.com/redoubtdb/redoubt/internal/base/diskspace"
+	"github.com/redoubtdb/redoubt/internal/cadence"
 	"github.com/redoubtdb/redoubt/internal/telemetry/certexpiry"
 	"github.com/redoubtdb/redoubt/internal/telemetry/insight"
 )
@@ -69,11 +70,11 @@ func (m *meter) handle(server *peer.Server, dir home.Dir, complete func(*health.
 }
 
 // watchMachine measures until ctx ends. serving reports whether the machine has a working etcd member.
-func (m *meter) watchMachine(ctx context.Context, dir home.Dir, local member.Local, serving func() bool) {
-	for ; ctx.Err() == nil; _ = backoff.Sleep(ctx, measureEvery) {
+func (m *meter) watchMachine(ctx context.Context, dir home.Dir, memberHealth func(context.Context) (member.Health, error), serving func() bool) {
+	for ; ctx.Err() == nil; _ = cadence.Sleep(ctx, measureEvery) {
 		var etcd member.Health
 		if serving() {
-			etcd, _ = memberHealth(ctx, local) // the machine's status reports a failure
+			etcd, _ = memberHealth(ctx) // the machine's status reports a failure
 		}
 		disks, spare, expiry := measureDisks(dir), diskspace.Spare(dir.Path(home.Temp)), caExpiry(dir)
 		m.mu.Lock()
@@ -90,8 +91,8 @@ func (m *meter) watchChildren(ctx context.Context, dir home.Dir) {
 	var tail syncTail
 	var running []health.SnapshotProcess
 	snapshots := snapshotWatch{proc: os.DirFS("/proc")}
-	for scanned := (time.Time{}); ctx.Err() == nil; _ = backoff.Sleep(ctx, measureEvery) {
-		page, err := member.MetricsPage(ctx, dir)
+	for scanned := (time.Time{}); ctx.Err() == nil; _ = cadence.Sleep(ctx, measureEvery) {
+		page, err := member.VitalsPage(ctx, dir)
 		frozen := 0
 		// A full backlog gives EAGAIN. The machine's status reports a member that does not run at all.
 		if errors.Is(err, context.DeadlineExceeded) || errors.Is(err, unix.EAGAIN) {
@@ -102,7 +103,7 @@ func (m *meter) watchChildren(ctx context.Context, dir home.Dir) {
 			running = snapshots.observe(childPID(dir, controlProcess), scanned)
 		}
 		m.mu.Lock()
-		m.last.Syncs, m.last.EtcdHasLeader, m.last.Snapshots = disk.observe(page), metricValue(page, "etcd_server_has_leader") == 1, running
+		m.last.Syncs, m.last.EtcdHasLeader, m.last.Snapshots = disk.observe(page), metricValue(page, member.HasLeader) == 1, running
 		m.synced = disk.measured
 		if (rolemove.Report{Syncs: m.last.Syncs}).SlowDisk() {
 			m.slow = disk.measured

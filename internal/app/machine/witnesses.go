@@ -11,8 +11,8 @@ import (
 	"github.com/redoubtdb/redoubt/internal/app/machine/founding"
 	"github.com/redoubtdb/redoubt/internal/app/machine/home"
 	"github.com/redoubtdb/redoubt/internal/app/machine/peer"
-	"github.com/redoubtdb/redoubt/internal/base/backoff"
 	"github.com/redoubtdb/redoubt/internal/base/wallclock"
+	"github.com/redoubtdb/redoubt/internal/cadence"
 )
 
 const (
@@ -62,7 +62,7 @@ func WatchClock(ctx context.Context, dir home.Dir) (_ *wallclock.Clock, stop fun
 
 // watch votes whenever that is due, until ctx ends.
 func (w witnesses) watch(ctx context.Context, log *slog.Logger) {
-	for voted, wrong := time.Now(), false; ctx.Err() == nil; _ = backoff.Sleep(ctx, tick/2) {
+	for voted, wrong := time.Now(), false; ctx.Err() == nil; _ = cadence.Sleep(ctx, tick/2) {
 		if v, age := w.clock.Verdict(), time.Since(voted); v == wallclock.Unchecked || age > voteEvery || v != wallclock.Confirmed && age > revoteEvery {
 			w.vote(ctx)
 			voted = time.Now()

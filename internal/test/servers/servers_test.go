@@ -250,6 +250,9 @@ func TestOneMachine(t *testing.T) {
 	app := a.createShop("--num-replicas-per-shard", "0")
 	app.write(a)
 
+	step("an idle server is quiet")
+	a.becomesQuiet()
+
 	step("new access keys reach the running node, and so does a new CA")
 	a.Run(0, "server", "check-bucket")
 	a.replaceAccessKeys(s3)

@@ -79,13 +79,14 @@ func (p *Prober) follow(ctx context.Context, cfg Config, all []fleet.Endpoint, r
 		p.clusters[e.Cluster] = w
 		running.Go(func() {
 			w.run(ctx)
-			unregister(o)
+			Unregister(o)
 		})
 	}
 }
 
-// unregister does not wait for an unavailable etcd. The attempt then ends with the lease, which removes the key too.
-func unregister(o *observer.Observer) {
+// Unregister closes an observer, but does not wait for an unavailable etcd.
+// The attempt then ends with the lease, which removes the key too.
+func Unregister(o *observer.Observer) {
 	closed := make(chan error, 1)
 	go func() { closed <- o.Close() }()
 	select {

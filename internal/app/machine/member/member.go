@@ -18,6 +18,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/prometheus/client_golang/prometheus"
 	"go.etcd.io/etcd/client/pkg/v3/transport"
 	"go.etcd.io/etcd/server/v3/embed"
 	"go.etcd.io/etcd/server/v3/etcdserver/api/v3client"
@@ -114,7 +115,8 @@ func Run(ctx context.Context, dir home.Dir, join bool, log *slog.Logger) error {
 	if err != nil {
 		return fmt.Errorf("start etcd: %w", err)
 	}
-	defer serveMetrics(ctx, dir, log)()
+	defer serveMetrics(ctx, dir.Path(metricsSocket), prometheus.GathererFunc(allMetrics), log)()
+	defer serveMetrics(ctx, dir.Path(vitalsSocket), selectMetrics(SyncDuration, HasLeader), log)()
 	for routes := newRoutes(e.Server); ctx.Err() == nil; {
 		select {
 		case err := <-e.Err():
@@ -122,6 +124,9 @@ func Run(ctx context.Context, dir home.Dir, join bool, log *slog.Logger) error {
 		case <-e.Server.StopNotify():
 			return errors.New("the etcd member has stopped, or was removed")
 		case <-time.After(time.Second):
+			if !routes.needed() {
+				continue
+			}
 			if s, err := dir.Load(); err == nil {
 				routes.follow(s.View)
 			}

@@ -2,6 +2,7 @@ package member
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"log/slog"
@@ -24,18 +25,42 @@ import (
 const (
 	// metricsSocket lets the supervisor serve the member's metrics, with its own port and token.
 	metricsSocket  = home.Run + "/etcd.sock"
+	vitalsSocket   = home.Run + "/sync.sock"
 	metricsTimeout = 5 * time.Second
 )
 
-// serveMetrics serves the etcd_ metrics of this process. The member runs even if that fails.
-func serveMetrics(ctx context.Context, dir home.Dir, log *slog.Logger) (stop func()) {
-	server, err := metricsserver.Start(ctx, metricsserver.Config{
-		Addr: metricsserver.UnixPrefix + dir.Path(metricsSocket), Healthy: func() error { return nil },
-		Metrics: prometheus.GathererFunc(func() ([]*dto.MetricFamily, error) {
-			all, err := prometheus.DefaultGatherer.Gather()
-			return slices.DeleteFunc(all, func(f *dto.MetricFamily) bool { return !strings.HasPrefix(f.GetName(), "etcd_") }), err
-		}),
-	})
+// The metrics of VitalsPage.
+const (
+	SyncDuration = "etcd_disk_wal_fsync_duration_seconds"
+	HasLeader    = "etcd_server_has_leader"
+)
+
+// allMetrics gathers the etcd_ metrics of this process.
+func allMetrics() ([]*dto.MetricFamily, error) {
+	all, err := prometheus.DefaultGatherer.Gather()
+	return slices.DeleteFunc(all, func(f *dto.MetricFamily) bool { return !strings.HasPrefix(f.GetName(), "etcd_") }), err
+}
+
+// selectMetrics returns a gatherer of some metrics without labels. etcd does not export their collectors, but
+// the registry returns the original to whoever registers a duplicate.
+func selectMetrics(names ...string) prometheus.Gatherer {
+	selected := prometheus.NewRegistry()
+	all, _ := allMetrics() // it returns all that it could gather
+	for _, f := range all {
+		if !slices.Contains(names, f.GetName()) {
+			continue
+		}
+		err := prometheus.Register(prometheus.NewGauge(prometheus.GaugeOpts{Name: f.GetName(), Help: f.GetHelp()}))
+		if original, ok := errors.AsType[prometheus.AlreadyRegisteredError](err); ok {
+			selected.MustRegister(original.ExistingCollector)
+		}
+	}
+	return selected
+}
+
+// serveMetrics serves a page at a socket. The member runs even if that fails.
+func serveMetrics(ctx context.Context, socket string, metrics prometheus.Gatherer, log *slog.Logger) (stop func()) {
+	server, err := metricsserver.Start(ctx, metricsserver.Config{Addr: metricsserver.UnixPrefix + socket, Healthy: func() error { return nil }, Metrics: metrics})
 	if err != nil {
 		log.Warn("cannot serve etcd's metrics", "err", err)
 	}
@@ -44,10 +69,19 @@ func serveMetrics(ctx context.Context, dir home.Dir, log *slog.Logger) (stop fun
 
 // MetricsPage returns the running member's metrics in Prometheus's text format.
 func MetricsPage(ctx context.Context, dir home.Dir) (string, error) {
+	return readPage(ctx, dir.Path(metricsSocket))
+}
+
+// VitalsPage is MetricsPage with only SyncDuration and HasLeader, which takes a fraction of the CPU time.
+func VitalsPage(ctx context.Context, dir home.Dir) (string, error) {
+	return readPage(ctx, dir.Path(vitalsSocket))
+}
+
+func readPage(ctx context.Context, socket string) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, metricsTimeout)
 	defer cancel()
 	transport := &http.Transport{DisableKeepAlives: true, DisableCompression: true, DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
-		return new(net.Dialer).DialContext(ctx, "unix", dir.Path(metricsSocket))
+		return new(net.Dialer).DialContext(ctx, "unix", socket)
 	}}
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://localhost/metrics", nil)
 	if err != nil {

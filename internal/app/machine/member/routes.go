@@ -26,6 +26,9 @@ func newRoutes(server *etcdserver.EtcdServer) routes {
 	return routes{server, transport, map[types.ID]bool{}}
 }
 
+// needed reports whether follow could change anything.
+func (r routes) needed() bool { return r.server.Lead() == 0 || len(r.diverted) > 0 }
+
 // follow uses the addresses that the supervisor has found, until it agrees with etcd's list again.
 func (r routes) follow(v roster.View) {
 	for _, m := range v.Members {

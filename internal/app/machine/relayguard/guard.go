@@ -23,6 +23,7 @@ import (
 
 	"github.com/redoubtdb/redoubt/control/wire"
 	"github.com/redoubtdb/redoubt/internal/app/health/probe"
+	"github.com/redoubtdb/redoubt/internal/cadence"
 )
 
 // checkEvery is the interval of checks, and the time limit of each request.
@@ -76,7 +77,7 @@ func (g *Guard) ProbeAddr(cluster string) string {
 // Run checks the relay until ctx ends.
 func (g *Guard) Run(ctx context.Context) {
 	defer g.events.Wait()
-	ticker := time.NewTicker(checkEvery)
+	ticker := cadence.NewTicker(checkEvery)
 	defer ticker.Stop()
 	for {
 		select {
