@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"math/rand/v2"
 	"net"
 	"sync"
 	"time"
@@ -41,18 +40,12 @@ func (b *bencher) runCollectionReads(ctx context.Context, h *testenv.Program, c 
 }
 
 func (k collectionKind) measureReads(ctx context.Context, s *server, length time.Duration, out io.Writer) error {
-	const writers, pipeline, writesPerSecond = 4, 50, 5000
+	const writers, pipeline = 4, 50
 	ctx, hangUp := context.WithCancel(ctx)
 	defer hangUp()
 	reads := paced{interval: time.Millisecond, length: length}
 	reads.clients = append(reads.clients, pipelinedClient(ctx, s.addr, 1, func() []byte { return []byte("GET ready") }))
-	writes := paced{interval: writers * pipeline * time.Second / writesPerSecond, length: length}
-	for range writers {
-		writes.clients = append(writes.clients, pipelinedClient(ctx, s.addr, pipeline, func() []byte {
-			n := rand.IntN(k.keys * k.elements)
-			return fmt.Appendf(nil, "ZADD %s %d m:%012d", keyName(n/k.elements), rand.IntN(1_000_000), n)
-		}))
-	}
+	writes := k.steadyWrites(ctx, s, writers, pipeline, length)
 	before, err := gcStats(ctx, s)
 	if err != nil {
 		return err

@@ -58,7 +58,7 @@ func TestNodeStaysWithinTheSizingRule(t *testing.T) {
 func TestJobHashesTakeLittleMoreThanInRedis(t *testing.T) {
 	testenv.Measurement(t)
 	report := reportOf(t, "-collections", "job", "-node-flags", "--lease-ttl=30s")
-	row := regexp.MustCompile(`\| 200000 × 1 (?:\| [1-9]\d* ){3}\| ([\d.]+) `).FindStringSubmatch(report)
+	row := regexp.MustCompile(`\| 200000 × 1 (?:\| [1-9]\d* ){3}\| [\d.]+ \| ([\d.]+) `).FindStringSubmatch(report)
 	if row == nil {
 		t.Fatalf("want a complete row in\n%s", report)
 	}
