@@ -8,6 +8,8 @@ import (
 const (
 	// collectorShare is the fraction of one CPU that garbage collection should take.
 	collectorShare = 0.03
+	// leanShare is the fraction that it may take to keep the garbage within a tenth of the data.
+	leanShare = 0.12
 	// leastHeadroom keeps a small heap from being collected all the time.
 	leastHeadroom = 8 << 20
 	// ampleHeadroom is the most that a node with little data trades for speed.
@@ -57,12 +59,15 @@ func (w *workload) observe(r reading, elapsed time.Duration) {
 // headroom is how much the heap may grow between collections in a process that should stay within size bytes.
 //
 // It is the least that keeps the collector within collectorShare, so a heap of long strings, which is cheap to mark,
-// gets less than a heap of pointers. Garbage gets at most half of the memory that the data leaves free; clients and
+// gets less than a heap of pointers. Beyond a tenth of the data, it grows only to keep the collector within leanShare.
+// Garbage gets at most half of the memory that the data leaves free; clients and
 // fragmentation need the rest. A process that has outgrown its size still gets an eighth of its heap, because
 // collecting without pause would not make it fit.
 func (w *workload) headroom(size int64) int64 {
 	live, data := w.last.live, w.last.live+w.last.arenas
-	wanted := int64(w.bytesPerSec * w.cycleSeconds / collectorShare)
+	within := func(share float64) int64 { return int64(w.bytesPerSec * w.cycleSeconds / share) }
+	lean := max(data/10, ampleHeadroom-live/8)
+	wanted := max(min(within(collectorShare), lean), within(leanShare))
 	ample := max(live, data/16, ampleHeadroom)
 	affordable := max((size-data)/2, live/8)
 	return max(min(wanted, ample, affordable), leastHeadroom, live/32)
