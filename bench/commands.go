@@ -3,6 +3,7 @@ package main
 import (
 	"crypto/sha1"
 	"fmt"
+	"slices"
 	"strings"
 )
 
@@ -50,11 +51,9 @@ var tests = map[string]test{
 // allCommands is what "commands" in -ops stands for, in redis-benchmark's order.
 const allCommands = "ping,set,get,incr,lpush,rpush,lpop,rpop,sadd,hset,spop,zadd,zpopmin,lrange,mset,xadd,evalsha,publish"
 
-// otherOps are the remaining names in -ops.
+// otherOps are the names in -ops besides those and ownTables.
 var otherOps = map[string][]string{
-	"zones": {opZones}, "mix": {opMix}, "get-tls": {opGetTLS}, "forwarded": {opGetForwarded, opSetForwarded}, "bullmq": {opBullMQ},
-	"proxy": {opProxy}, "relay": {opRelay}, "cluster": {opCluster}, "migration": {opMigration}, "etcds": {opEtcds}, "regions": {opRegions},
-	"installed": {opInstalled}, "installed-zones": {opInstalledZones}, "layers": {opLayers},
+	"mix": {opMix}, "get-tls": {opGetTLS}, "forwarded": {opGetForwarded, opSetForwarded}, "bullmq": {opBullMQ},
 }
 
 // parseOps reads -ops.
@@ -62,12 +61,14 @@ func parseOps(list string) (ops []string, err error) {
 	for _, name := range strings.Split(strings.ReplaceAll(list, "commands", allCommands), ",") {
 		t, ok := tests[name]
 		switch {
+		case slices.Contains(ownTables, name):
+			ops = append(ops, name)
 		case otherOps[name] != nil:
 			ops = append(ops, otherOps[name]...)
 		case ok:
 			ops = append(ops, t.op)
 		default:
-			return nil, fmt.Errorf("-ops: %q is none of installed, installed-zones, layers, zones, mix, get-tls, forwarded, proxy, bullmq, cluster, migration, commands, %s", name, strings.ReplaceAll(allCommands, ",", ", "))
+			return nil, fmt.Errorf("-ops: %q is none of %s, mix, get-tls, forwarded, bullmq, commands, %s", name, strings.Join(ownTables, ", "), strings.ReplaceAll(allCommands, ",", ", "))
 		}
 	}
 	return ops, nil

@@ -3,117 +3,210 @@ package main
 import (
 	"context"
 	"crypto/rand"
-	"crypto/x509"
-	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
-	"regexp"
-	"slices"
+	"sync/atomic"
+	"time"
 
-	"github.com/redis/go-redis/v9"
+	"golang.org/x/sync/errgroup"
 
-	"github.com/redoubtdb/redoubt/control/spec"
-	"github.com/redoubtdb/redoubt/control/wire"
+	"github.com/redoubtdb/redoubt/internal/base/backoff"
 	"github.com/redoubtdb/redoubt/internal/test/cluster"
-	"github.com/redoubtdb/redoubt/internal/test/stores"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 )
 
-const redoubtServer = "redoubt server, through its URL"
+// A workload is a row of the table of -ops installed.
+type workload struct {
+	name string
+	load
+	sidecar bool
+}
 
-// startInstalled installs one server as the manual does, and creates a cluster without a replica.
-func startInstalled(tb testenv.TB, bin string) *server {
-	m := cluster.NewMachine(tb, "bench", bin)
-	m.Start(m.InitArgs(stores.StartVersityGW(tb))...).AwaitReady()
-	created := m.Run(0, "cluster", "create", clusterName, "--num-replicas-per-shard", "0", "--wait")
-	url, err := redis.ParseURL(regexp.MustCompile(`rediss://\S+`).FindString(created))
-	check(tb, err)
-	var shown wire.Resource[spec.Cluster]
-	var status spec.ClusterStatus
-	check(tb, json.Unmarshal([]byte(m.Run(0, "cluster", "show", clusterName, "--json")), &shown))
-	check(tb, json.Unmarshal(shown.Status, &status))
-	url.TLSConfig.RootCAs = x509.NewCertPool()
-	url.TLSConfig.RootCAs.AppendCertsFromPEM([]byte(status.CACertificate))
-	s := &server{name: redoubtServer, addr: url.Addr, front: m.Process, supervises: true, login: login{url.TLSConfig, url.Username, url.Password}}
-	waitWritable(tb, s)
+// largeReads is also what a small request is measured next to.
+var largeReads = load{clients: 2, pipeline: 1, keys: 4, size: 1_000_000, prefixes: []string{"1MB:"}}
+
+func (o options) workloads() []workload {
+	get := func(clients, pipeline int) load {
+		return load{clients: clients, pipeline: pipeline, keys: o.keys, size: o.size}
+	}
+	set := func(l load) load {
+		l.writes, l.random = allWrites, l.size > o.size
+		return l
+	}
+	sessions := load{clients: 50, pipeline: 1, keys: 1000, size: 4096, prefixes: []string{"4kB:"}}
+	pages := load{clients: 8, pipeline: 1, keys: 20, size: 100_000, prefixes: []string{"100kB:"}}
+	short := get(8, 1)
+	short.redials = true
+	return []workload{
+		{name: "`GET`", load: get(50, 1)},
+		{name: "`GET`, pipelines of 16", load: get(50, 16)},
+		{name: "`GET`, one client", load: get(1, 1)},
+		{name: "`GET`, many clients", load: get(1000, 1)},
+		{name: "`GET` on a new connection", load: short},
+		{name: "`GET` of 4 kB", load: sessions},
+		{name: "`GET` of 100 kB", load: pages},
+		{name: "`GET` of 1 MB", load: largeReads},
+		{name: "`GET`, sidecar", load: get(50, 1), sidecar: true},
+		{name: "`GET` of 100 kB, sidecar", load: pages, sidecar: true},
+		{name: "`GET` of 1 MB, sidecar", load: largeReads, sidecar: true},
+		{name: "`SET`", load: set(get(50, 1))},
+		{name: "`SET`, pipelines of 16", load: set(get(50, 16))},
+		{name: "`SET`, one client", load: set(get(1, 1))},
+		{name: "`SET`, many clients", load: set(get(1000, 1))},
+		{name: "`SET` of 100 kB", load: set(pages)},
+		{name: "`SET` of 100 kB, sidecar", load: set(pages), sidecar: true},
+	}
+}
+
+// startSecureValkey starts a durable server whose clients use TLS and a password.
+func startSecureValkey(tb testenv.TB) *server {
+	files, password := testenv.NewTLS(tb), rand.Text()
+	s := valkey9.startTLS(tb, files, withFsync, append([]string{"--requirepass", password}, durable...)...)
+	s.name, s.addr, s.login = valkey9.name, s.tlsAddr, login{tls: clientTLS(files.Client().RootCAs, ""), password: password}
 	return s
 }
 
-// secure makes the clients of a reference server use its TLS port and a password.
-func (s *server) secure(tb testenv.TB, files *testenv.TLS) *server {
-	password := rand.Text()
-	_, err := do(context.Background(), s.addr, "CONFIG", "SET", "requirepass", password)
-	check(tb, err)
-	s.addr, s.login = s.tlsAddr, login{tls: files.Client(), password: password}
-	return s
-}
-
-// runInstalled compares `redoubt server` with the reference servers.
+// runInstalled compares one `redoubt server` with Valkey. It uses our own load generator, because redis-benchmark's
+// time includes the TLS handshakes.
 func (b *bencher) runInstalled(ctx context.Context, h *testenv.Program, c config, out io.Writer) error {
 	b.say("installing a server")
-	files, servers := testenv.NewTLS(h), []*server{startInstalled(h, c.redoubt)}
-	for _, r := range references {
-		servers = append(servers, r.startTLS(h, files, inMemoryOnly).secure(h, files), r.startTLS(h, files, withFsync, durable...).secure(h, files))
+	valkey := startSecureValkey(h)
+	direct, sidecars := []*server{valkey}, []*server{valkey}
+	for _, build := range c.builds() {
+		in := build.install(h, startStore(h), []*cluster.Machine{cluster.NewMachine(h, "bench", build.program)})
+		direct, sidecars = append(direct, &in.server), append(sidecars, in.startSidecar())
 	}
-	t := &table{title: "As installed, all servers with TLS and a password"}
-	defer t.write(out)
-	return b.compare(ctx, servers, t.add)
-}
-
-// runLayers measures a node on one etcd member: bare, and then with one more layer each.
-func (b *bencher) runLayers(ctx context.Context, h *testenv.Program, c config, out io.Writer) error {
-	b.say("starting a node for each layer")
-	var servers []*server
-	for i := range len(c.layers) + 1 {
-		s := startStack(h, c.layers[:i], 1, stores.EtcdOptions{})
-		node := s.startNode(h, c.redoubt, s.etcd.Endpoints(), stores.StartVersityGW(h), slices.Concat([]string{"--lease-ttl", "30s"}, c.nodeFlags)...)
-		node.rest = []*testenv.Process{s.etcd.Process(0)}
-		waitWritable(h, node)
-		servers = append(servers, s.entrance(h, c.redoubt, node))
-		if servers[i].name = "none"; i > 0 {
-			servers[i].name = "+ " + c.layers[i-1]
+	for _, s := range direct {
+		if err := b.storeValues(ctx, s); err != nil {
+			return fmt.Errorf("fill %s: %w", s.name, err)
 		}
 	}
-	fmt.Fprint(out, "\n## Layers of an installation\n\nOne node on one etcd member. Each row adds a layer to those above it.\n\n")
-	fmt.Fprintln(out, "| workload | clients | pipeline | layers | requests/s | (min to max) | ratio to none | p50 ms | p99 ms | all CPU µs | CPU busy |")
-	fmt.Fprintln(out, "|---|--:|--:|---|--:|--:|--:|--:|--:|--:|--:|")
-	return b.compare(ctx, servers, func(k benchCase, all []contestant, got []result) {
-		for i, r := range got {
-			fmt.Fprintf(out, "| %s | %d | %d | %s | %s | %s to %s | %s | %s | %s | %s | %s |\n", k.Op, k.Clients, k.Pipeline, all[i].name, thousands(r.Ops),
-				thousands(r.minOps), thousands(r.maxOps), times(r.Ops/got[0].Ops), millis(r.P50), millis(r.P99), micros(r.AllCPU), percent(r.Busy))
-		}
-	})
-}
-
-// compare measures GET and SET with our own load generator, because redis-benchmark's time includes the TLS handshakes.
-// Reference servers are read without persistence, and written with it.
-func (b *bencher) compare(ctx context.Context, servers []*server, report func(benchCase, []contestant, []result)) error {
-	for _, s := range servers {
-		if err := b.fill(ctx, s); err != nil {
+	if c.rows.MatchString(neighborsTitle) { // before the writes, which make a snapshot due
+		if err := b.compareNeighbors(ctx, append(direct, sidecars[1:]...), out); err != nil {
 			return err
 		}
 	}
-	loads := b.options
-	loads.ops = []string{opGet, opSet}
-	for _, k := range loads.cases() {
-		var all []contestant
-		for _, s := range servers {
-			l := load{addr: s.addr, login: s.login, clients: k.Clients, pipeline: k.Pipeline, keys: b.keys, size: b.size}
-			if k.Op == opSet {
-				l.writes = allWrites
-			}
-			if its, isReference := setupOf(s.name); !isReference || (its == withFsync) == (k.Op == opSet) {
-				all = append(all, contestant{s.name, func(ctx context.Context, requests int) (sample, error) {
-					l.requests = requests
-					return s.timed(func() (sample, error) { return l.run(ctx) })
-				}})
+	fmt.Fprintf(out, "\n## As installed\n\nValues have %d bytes unless noted. Medians of %d alternating rounds of %s. "+
+		"CPU time is per request, for all of a server's processes.\n\n", b.size, b.rounds, b.length())
+	header := "| Workload | Clients | Redoubt, requests/s | Valkey, requests/s | Ratio | Redoubt's range | p99, ms (Valkey) | CPU, µs (Valkey) |"
+	if c.baseline != "" {
+		header += " Baseline's ratio | Its p99, ms | Its CPU, µs |"
+	}
+	writeTableHead(out, header, 1)
+	for _, w := range b.workloads() {
+		servers := direct
+		if w.sidecar {
+			servers = sidecars
+		}
+		if c.rows.MatchString(w.name) {
+			if err := b.compareWorkload(ctx, w, servers, out); err != nil {
+				return err
 			}
 		}
-		got, err := b.measure(ctx, k, all)
-		if err != nil {
-			return err
-		}
-		report(k, all, got)
 	}
 	return nil
+}
+
+// storeValues writes every key that a workload reads.
+func (b *bencher) storeValues(ctx context.Context, s *server) error {
+	for _, w := range b.workloads() {
+		if l := w.load; l.prefixes != nil && l.writes == 0 && !w.sidecar {
+			l.writes, l.fill = allWrites, true
+			if _, err := s.under(l).run(ctx, l.keys); err != nil {
+				return err
+			}
+		}
+	}
+	return b.fill(ctx, s)
+}
+
+// compareWorkload prints a row. The servers are Valkey, Redoubt and any baseline.
+func (b *bencher) compareWorkload(ctx context.Context, w workload, servers []*server, out io.Writer) error {
+	var all []contestant
+	for _, s := range servers {
+		all = append(all, contestant{s.name, func(ctx context.Context, requests int) (sample, error) {
+			b.settle(ctx)
+			const leastEach = 20 // so that the first request of each connection does not dominate
+			if b.requests == 0 {
+				requests = max(requests, leastEach*w.clients)
+			}
+			return s.under(w.load).run(ctx, requests)
+		}})
+	}
+	got, err := b.measure(ctx, benchCase{w.name, w.clients, w.pipeline}, all)
+	if err != nil {
+		return err
+	}
+	valkey, ours := got[0], got[1]
+	fmt.Fprintf(out, "| %s | %s | %s | %s | **%s** | %s to %s | %s (%s) | %s (%s) |", w.name, thousands(float64(w.clients)),
+		rounded(ours.Ops), rounded(valkey.Ops), times(ours.Ops/valkey.Ops), rounded(ours.minOps), rounded(ours.maxOps),
+		inUnits(ours.P99, time.Millisecond), inUnits(valkey.P99, time.Millisecond), inUnits(ours.AllCPU, time.Microsecond), inUnits(valkey.AllCPU, time.Microsecond))
+	for _, r := range got[2:] {
+		fmt.Fprintf(out, " %s | %s | %s |", times(r.Ops/valkey.Ops), inUnits(r.P99, time.Millisecond), inUnits(r.AllCPU, time.Microsecond))
+	}
+	_, err = fmt.Fprintln(out)
+	return err
+}
+
+// settle waits briefly until the machine is mostly idle, so that one server's uploads do not slow down the next.
+func (b *bencher) settle(ctx context.Context) {
+	const attempts, mostlyIdle = 20, 0.35
+	for range attempts {
+		before := readTicks()
+		if backoff.Sleep(ctx, b.periods(0.1)) != nil || readTicks().busySince(before) < mostlyIdle {
+			return
+		}
+	}
+}
+
+const neighborsTitle = "A small request next to large ones"
+
+func (b *bencher) compareNeighbors(ctx context.Context, servers []*server, out io.Writer) error {
+	samples := make([][]sample, len(servers))
+	for turn := range b.rounds * len(servers) {
+		i := turn % len(servers)
+		b.settle(ctx)
+		s, err := b.referee.take(readTicks, func() (sample, error) { return b.readNextToLarge(ctx, servers[i]) })
+		if err != nil {
+			return fmt.Errorf("%s: %w", servers[i].name, err)
+		}
+		samples[i] = append(samples[i], s)
+	}
+	fmt.Fprintf(out, "\n## %s\n\nOne client reads %d bytes about every millisecond, while %d others read 1 MB values without a pause.\n\n", neighborsTitle, b.size, largeReads.clients)
+	writeTableHead(out, "| Server | Small `GET`, median ms | p99, ms | Large `GET`s a second |", 1)
+	for i, s := range servers {
+		r := summarize(samples[i])
+		fmt.Fprintf(out, "| %s | %s | %s | %s |\n", s.name, inUnits(r.P50, time.Millisecond), inUnits(r.P99, time.Millisecond), rounded(r.Ops))
+	}
+	return nil
+}
+
+// readNextToLarge returns the latency of the small requests, and the throughput of the large ones.
+func (b *bencher) readNextToLarge(ctx context.Context, s *server) (sample, error) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	small, err := s.callers(ctx, load{clients: 1, pipeline: 1, keys: b.keys})
+	if err != nil {
+		return sample{}, err
+	}
+	large, err := s.callers(ctx, largeReads)
+	if err != nil {
+		return sample{}, err
+	}
+	var readers errgroup.Group
+	var reads atomic.Int64
+	began := time.Now()
+	for _, read := range large {
+		readers.Go(func() (err error) {
+			for ; err == nil && time.Since(began) < b.periods(1); reads.Add(1) {
+				err = read(ctx)
+			}
+			return err
+		})
+	}
+	got, err := paced{clients: small, length: b.periods(1)}.run(ctx)
+	err = errors.Join(err, readers.Wait())
+	got.Ops = float64(reads.Load()) / time.Since(began).Seconds()
+	return got, err
 }

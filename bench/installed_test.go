@@ -3,6 +3,7 @@ package main
 import (
 	"fmt"
 	"io"
+	"os"
 	"regexp"
 	"strings"
 	"testing"
@@ -12,6 +13,15 @@ import (
 	"github.com/redoubtdb/redoubt/internal/test/stores"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 )
+
+// TestMain lets the test binary stand in for the program where that starts itself.
+func TestMain(m *testing.M) {
+	if os.Getenv(roleVar) != "" {
+		main()
+		return
+	}
+	m.Run()
+}
 
 func TestLayersFlag(t *testing.T) {
 	for list, valid := range map[string]bool{allLayers.String(): true, "encryption,tls": true, "replies,relay": false, "etcd-roles": false, "tls,tls": false, "ssl": false} {
@@ -55,17 +65,16 @@ func TestLayersTakeEffect(t *testing.T) {
 // TestInstalled runs the measurements of an installation, small.
 func TestInstalled(t *testing.T) {
 	testenv.Exhaustive(t)
-	c, err := parseFlags(strings.Fields("-ops installed,layers,installed-zones -rounds 1 -seconds 0.02 -requests 20 -keys 100 -clients 2 -pipelines 1 -repeat 0 "+
-		"-node-flags=--follow-etcd-leader=no -node-flags=--lease-ttl=30s"), io.Discard)
+	c, err := parseFlags(strings.Fields("-ops layers,installed,"+strings.Join(networkOps, ",")+" -rounds 1 -seconds 0.02 -requests 20 -keys 100 -clients 2 -pipelines 1 -repeat 0"), io.Discard)
 	check(t, err)
 	var out strings.Builder
-	check(t, run(testContext(t), c, &out, t.Output()))
+	check(t, run(t.Context(), c, &out, t.Output()))
 	for _, row := range []string{
-		"GET | 2 | 1 | " + redoubtServer, "SET | 2 | 1 | " + valkey9.named(withFsync), "SET | 2 | 1 | none", "SET | 2 | 1 | + etcd-roles", "lone SET | 1",
-		"lone SET, Valkey 9.1 with WAIT 1 0 and WAITAOF 1 1 0 | 1", "SET at 2,000/s, Valkey 9.1 with WAITAOF 1 1 0 | 64",
+		"SET | 2 | 1 | none", "SET | 2 | 1 | + etcd-roles", "`GET` of 1 MB, sidecar | 2", "`GET` on a new connection | 8", "Redoubt, sidecar",
+		"2 | one client | Redoubt", "40 | 2,000 a second | Valkey 9.1, `WAITAOF`", "Redoubt | 1 | 20", faults[0].name + " | Redoubt",
 	} {
-		if !regexp.MustCompile(regexp.QuoteMeta("\n| "+row+" | ") + "[1-9]").MatchString(out.String()) {
-			t.Errorf("no throughput for %q in\n%s", row, &out)
+		if !regexp.MustCompile(regexp.QuoteMeta("\n| "+row+" | ") + `[0.]*[1-9]`).MatchString(out.String()) {
+			t.Errorf("no result for %q in\n%s", row, &out)
 		}
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"context"
 	"crypto/rand"
 	"fmt"
+	"io"
 	"slices"
 	"strconv"
 	"strings"
@@ -148,4 +149,56 @@ func (s *stack) entrance(tb testenv.TB, bin string, node *server) *server {
 		flags = append(s.certificateFlags(), "--node-ca", s.files.CAFile)
 	}
 	return startRelay(tb, bin, node, flags...)
+}
+
+// runLayers measures a node on one etcd member: bare, and then with one more layer each.
+func (b *bencher) runLayers(ctx context.Context, h *testenv.Program, c config, out io.Writer) error {
+	b.say("starting a node for each layer")
+	var servers []*server
+	for i := range len(c.layers) + 1 {
+		s := startStack(h, c.layers[:i], 1, stores.EtcdOptions{})
+		node := s.startNode(h, c.redoubt, s.etcd.Endpoints(), stores.StartVersityGW(h), slices.Concat([]string{"--lease-ttl", "30s"}, c.nodeFlags)...)
+		node.rest = []*testenv.Process{s.etcd.Process(0)}
+		waitWritable(h, node)
+		servers = append(servers, s.entrance(h, c.redoubt, node))
+		if servers[i].name = "none"; i > 0 {
+			servers[i].name = "+ " + c.layers[i-1]
+		}
+	}
+	fmt.Fprint(out, "\n## Layers of an installation\n\nOne node on one etcd member. Each row adds a layer to those above it.\n\n")
+	fmt.Fprintln(out, "| workload | clients | pipeline | layers | requests/s | (min to max) | ratio to none | p50 ms | p99 ms | all CPU µs | CPU busy |")
+	fmt.Fprintln(out, "|---|--:|--:|---|--:|--:|--:|--:|--:|--:|--:|")
+	return b.compare(ctx, servers, func(k benchCase, all []contestant, got []result) {
+		for i, r := range got {
+			fmt.Fprintf(out, "| %s | %d | %d | %s | %s | %s to %s | %s | %s | %s | %s | %s |\n", k.Op, k.Clients, k.Pipeline, all[i].name, thousands(r.Ops),
+				thousands(r.minOps), thousands(r.maxOps), times(r.Ops/got[0].Ops), millis(r.P50), millis(r.P99), micros(r.AllCPU), percent(r.Busy))
+		}
+	})
+}
+
+// compare measures GET and SET with our own load generator, because redis-benchmark's time includes the TLS handshakes.
+func (b *bencher) compare(ctx context.Context, servers []*server, report func(benchCase, []contestant, []result)) error {
+	for _, s := range servers {
+		if err := b.fill(ctx, s); err != nil {
+			return err
+		}
+	}
+	loads := b.options
+	loads.ops = []string{opGet, opSet}
+	for _, k := range loads.cases() {
+		var all []contestant
+		for _, s := range servers {
+			l := load{clients: k.Clients, pipeline: k.Pipeline, keys: b.keys, size: b.size}
+			if k.Op == opSet {
+				l.writes = allWrites
+			}
+			all = append(all, s.under(l))
+		}
+		got, err := b.measure(ctx, k, all)
+		if err != nil {
+			return err
+		}
+		report(k, all, got)
+	}
+	return nil
 }

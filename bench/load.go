@@ -33,7 +33,9 @@ type load struct {
 	wait     int  // > 0: one WAIT for so many replicas ends each batch that writes
 	fill     bool // take the keys one after the other, not at random
 	random   bool // values do not compress
+	redials  bool // each batch has a new connection
 
+	metered  *server  // its CPU time is measured once all clients have logged in; nil: none
 	others   []string // further servers; each has the same share of clients and of requests
 	prefixes []string // of the keys at addr and at each of others; nil: none
 	first    []string // a command that each client begins with
@@ -78,45 +80,56 @@ func (l load) measure(ctx context.Context) (sample, *histogram, error) {
 			return sample{}, nil, fmt.Errorf("load on %s: %w", conn.RemoteAddr(), err)
 		}
 	}
-	taken := make([]atomic.Int64, len(addrs)) // requests handed to each server's clients
-	var wg sync.WaitGroup
-	times := make([]histogram, l.clients)
-	start := time.Now()
+	clients := make([]*loadClient, l.clients)
 	for i, conn := range conns {
-		wg.Go(func() {
-			c := &loadClient{load: l, conn: conn, r: respreply.NewReader(conn), rng: rand.New(rand.NewPCG(1, uint64(i)))}
-			if l.prefixes != nil {
-				c.prefix = l.prefixes[i%len(addrs)]
-			}
-			for ctx.Err() == nil {
-				first := int(taken[i%len(addrs)].Add(int64(l.pipeline))) - l.pipeline
-				if first*len(addrs) >= l.requests {
-					return
-				}
-				sent := time.Now()
-				if err := c.batch(first); err != nil {
+		clients[i] = l.newClient(conn, i)
+	}
+	times := make([]histogram, l.clients)
+	var all histogram
+	send := func() (sample, error) {
+		taken := make([]atomic.Int64, len(addrs)) // requests handed to each server's clients
+		var wg sync.WaitGroup
+		start := time.Now()
+		for i, c := range clients {
+			wg.Go(func() {
+				if err := c.work(ctx, &taken[i%len(addrs)], &times[i]); err != nil {
 					cancel(err)
-					return
 				}
-				times[i].add(time.Since(sent))
-			}
-		})
+			})
+		}
+		wg.Wait()
+		took := time.Since(start)
+		if err := context.Cause(ctx); err != nil {
+			return sample{}, fmt.Errorf("load on %s: %w", l.addr, err)
+		}
+		for i := range times {
+			all.merge(&times[i])
+		}
+		requests := all.count() * l.pipeline
+		return sample{Requests: requests, Ops: float64(requests) / took.Seconds(), P50: all.quantile(0.50), P99: all.quantile(0.99)}, nil
 	}
-	wg.Wait()
-	took := time.Since(start)
-	if err := context.Cause(ctx); err != nil {
-		return sample{}, nil, fmt.Errorf("load on %s: %w", l.addr, err)
+	if l.metered != nil {
+		s, err := l.metered.timed(send)
+		return s, &all, err
 	}
-	all := histogram{}
-	for i := range times {
-		all.merge(&times[i])
+	s, err := send()
+	return s, &all, err
+}
+
+// work sends batches until the clients of its server have taken their share of the requests.
+func (c *loadClient) work(ctx context.Context, taken *atomic.Int64, times *histogram) error {
+	for ctx.Err() == nil {
+		first := int(taken.Add(int64(c.pipeline))) - c.pipeline
+		if first*(1+len(c.others)) >= c.requests {
+			break
+		}
+		sent := time.Now()
+		if err := c.request(ctx, first); err != nil {
+			return err
+		}
+		times.add(time.Since(sent))
 	}
-	return sample{
-		Requests: all.count() * l.pipeline,
-		Ops:      float64(all.count()*l.pipeline) / took.Seconds(),
-		P50:      all.quantile(0.50),
-		P99:      all.quantile(0.99),
-	}, &all, nil
+	return nil
 }
 
 // begin sends a client's first command, if there is one.
@@ -145,15 +158,36 @@ type loadClient struct {
 	kinds  []byte // what each answer of a batch must be: see expect
 }
 
+// newClient returns the load's nth client.
+func (l load) newClient(conn net.Conn, n int) *loadClient {
+	c := &loadClient{load: l, conn: conn, r: respreply.NewReader(conn), rng: rand.New(rand.NewPCG(1, uint64(n))), value: bytes.Repeat([]byte("x"), l.size)}
+	if l.prefixes != nil {
+		c.prefix = l.prefixes[n%len(l.prefixes)]
+	}
+	if l.random {
+		c.noise = make([]byte, l.size+noiseMore)
+		cryptorand.Read(c.noise)
+	}
+	return c
+}
+
+// request is batch, on a new connection if the load asks for that.
+func (c *loadClient) request(ctx context.Context, first int) error {
+	if c.redials {
+		conn, err := c.login.dial(ctx, c.addr)
+		if err != nil {
+			return err
+		}
+		defer conn.Close()
+		defer context.AfterFunc(ctx, func() { conn.Close() })()
+		c.conn = conn
+		c.r.Reset(conn)
+	}
+	return c.batch(first)
+}
+
 // batch sends the requests from number first on and reads their answers.
 func (c *loadClient) batch(first int) error {
-	if c.value == nil {
-		c.value = bytes.Repeat([]byte("x"), c.size)
-		if c.random {
-			c.noise = make([]byte, c.size+noiseMore)
-			cryptorand.Read(c.noise)
-		}
-	}
 	c.out, c.kinds = c.out[:0], c.kinds[:0]
 	wrote := false
 	for n := first; n < first+c.pipeline; n++ {

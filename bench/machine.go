@@ -19,9 +19,12 @@ func writeHeader(ctx context.Context, w io.Writer, b *bencher) {
 	args := append([]string{"go run ./bench"}, os.Args[1:]...)
 	fmt.Fprintf(w, "`%s`, %s, %d rounds of %s, %d keys, values of %d bytes.\n",
 		strings.Join(args, " "), time.Now().UTC().Format("2006-01-02 15:04 UTC"), b.rounds, b.length(), b.keys, b.size)
-	fmt.Fprintf(w, "%d processors (%s), %s, %s, commit %s.\n", runtime.NumCPU(),
-		processor(), output(ctx, "uname", "-sr"),
-		runtime.Version(), output(ctx, "git", "describe", "--always", "--dirty"))
+	fmt.Fprintln(w, describeMachine(ctx))
+}
+
+func describeMachine(ctx context.Context) string {
+	return fmt.Sprintf("%d cores (%s), %s, %s, commit %s.", runtime.NumCPU(), processor(), output(ctx, "uname", "-sr"),
+		runtime.Version(), output(ctx, "git", "describe", "--always", "--dirty", "--exclude=*"))
 }
 
 func (b *bencher) length() string {

@@ -2,11 +2,14 @@
 // `make bench`, or `go run ./bench -h` for the options. The report goes to standard output as Markdown, and progress
 // to standard error.
 //
-// -ops installed measures one `redoubt server` through its printed URL, against reference servers with TLS and a password.
+// -manual, which is `make performance`, measures all that the manual shows, and rewrites its tables.
+//
+// -ops installed measures one `redoubt server` through its printed URL and a sidecar, against Valkey with TLS and a password.
+// installed-zones, installed-idle, installed-failover and installed-sustain run up to three servers in network namespaces.
+// They need Linux, iproute2, /dev/net/tun, and root or user namespaces. -baseline adds a second binary to all five.
 // A server has no switches for its layers, so -ops layers assembles them by hand and adds those of -layers one at a time.
-// -ops installed-zones has them all, in three zones, against Valkey with two replicas and WAITAOF. Unlike a server, both
-// use `redoubt relay --nodes`, run no control plane, and have no TLS between etcd's members.
-// Their CPU time includes the clients' handshakes, so prefer -seconds 3.
+//
+// Everything else runs bare nodes, without TLS, encryption or a control plane.
 //
 // It measures write latency across three simulated zones (-ops zones), as a multiple of a bare put at etcd's leader.
 //
@@ -92,6 +95,11 @@ type config struct {
 	nodeFlags    []string
 	etcdFlags    []string
 	redoubt      string
+	baseline     string         // another redoubt binary; "": none
+	rows         *regexp.Regexp // selects the workloads of -ops installed and the faults of installed-failover
+	manual       bool
+	manualFrom   string
+	args         []string // all of the command line
 	dir          string
 
 	fragmentation, collections *regexp.Regexp // select their rows; nil: none
@@ -103,6 +111,10 @@ const (
 )
 
 func main() {
+	if os.Getenv(roleVar) == roleDelay {
+		fmt.Fprintln(os.Stderr, "bench:", runDelay(os.Args[1]))
+		os.Exit(1)
+	}
 	c, err := parseFlags(os.Args[1:], os.Stderr)
 	switch {
 	case errors.Is(err, flag.ErrHelp):
@@ -121,7 +133,8 @@ func main() {
 
 func parseFlags(args []string, usage io.Writer) (config, error) {
 	c := config{options: options{clients: []int{50, 1}, pipelines: []int{1, 16}}, regionMB: []int{100, 1000}, layers: allLayers}
-	sets, ops := setSingle+","+setThree, "installed,installed-zones,zones,get,get-tls,set,mix,forwarded,proxy,bullmq,cluster,regions"
+	c.args, c.rows = args, regexp.MustCompile("")
+	sets, ops := setSingle+","+setThree, "installed,installed-zones,installed-idle,zones,get,get-tls,set,mix,forwarded,proxy,bullmq,cluster,regions"
 	f := flag.NewFlagSet("bench", flag.ContinueOnError)
 	f.SetOutput(usage)
 	f.IntVar(&c.rounds, "rounds", 3, "measurements of each server in each case; medians are reported")
@@ -131,10 +144,10 @@ func parseFlags(args []string, usage io.Writer) (config, error) {
 	f.IntVar(&c.keys, "keys", 100_000, "different keys")
 	f.IntVar(&c.size, "size", 64, "bytes of a value")
 	f.StringVar(&sets, "sets", sets, "which servers: single (one etcd member), three (three etcd members)")
-	f.StringVar(&ops, "ops", ops, "which loads: installed, installed-zones, layers, zones, mix, get-tls, forwarded, proxy, relay, bullmq, cluster, migration, etcds, regions, redis-benchmark's (get, lpush, zadd, ...), or commands for all of the latter")
-	f.Var(&c.layers, "layers", "`list` of what -ops layers adds in turn, and -ops installed-zones has")
-	f.DurationVar(&c.zoneLatency, "zone-latency", time.Millisecond, "one-way latency between zones, for -ops zones")
-	f.IntVar(&c.zoneRate, "zone-rate", 2000, "writes per second, for -ops zones")
+	f.StringVar(&ops, "ops", ops, "which loads: installed, installed-zones, installed-idle, installed-failover, installed-sustain, layers, zones, mix, get-tls, forwarded, proxy, relay, bullmq, cluster, migration, etcds, regions, redis-benchmark's (get, lpush, zadd, ...), or commands for all of the latter")
+	f.Var(&c.layers, "layers", "`list` of what -ops layers adds in turn")
+	f.DurationVar(&c.zoneLatency, "zone-latency", time.Millisecond, "one-way latency between zones, for -ops zones and installed-zones")
+	f.IntVar(&c.zoneRate, "zone-rate", 2000, "writes per second, for -ops zones and installed-zones")
 	f.IntVar(&c.stormClients, "storm", 9000, "connections in the crash of -ops relay")
 	f.IntVar(&c.migrateMB, "migrate", 1024, "MiB of values to move, for -ops migration")
 	f.IntVar(&c.etcdCapMB, "etcd-cap", 5, "bandwidth of each etcd in MB/s, for the capped rows of -ops etcds")
@@ -189,6 +202,13 @@ func parseFlags(args []string, usage io.Writer) (config, error) {
 	f.DurationVar(&c.sustain, "sustain", 0, "measure how many MB/s can be written for so long, in place of speed")
 	f.BoolVar(&c.redisOnly, "redis-only", false, "leave Redoubt out")
 	f.StringVar(&c.redoubt, "redoubt", "", "the redoubt binary (default: built from this tree)")
+	f.StringVar(&c.baseline, "baseline", "", "another redoubt `binary` to measure in -ops installed and installed-*")
+	f.Func("rows", "measure only the rows of -ops installed and installed-failover that match this `regexp`", func(s string) (err error) {
+		c.rows, err = regexp.Compile("(?i)" + s)
+		return err
+	})
+	f.BoolVar(&c.manual, "manual", false, "measure all results of the manual, save them in "+manualReport+", and rewrite the pages; other flags apply to every part")
+	f.StringVar(&c.manualFrom, "manual-from", "", "rewrite the pages from this `report` of -manual, without measuring")
 	f.StringVar(&c.dir, "dir", "", "where the servers keep their data, on a real disk (default: below bin/)")
 	if err := f.Parse(args); err != nil {
 		return config{}, err
@@ -203,6 +223,13 @@ func parseFlags(args []string, usage io.Writer) (config, error) {
 		}
 	}
 	var err error
+	for _, program := range []*string{&c.redoubt, &c.baseline} { // servers run in other directories
+		if *program != "" {
+			if *program, err = filepath.Abs(*program); err != nil {
+				return config{}, err
+			}
+		}
+	}
 	if c.ops, err = parseOps(ops); err != nil {
 		return config{}, err
 	}
@@ -235,6 +262,12 @@ func numbers(to *[]int) func(string) error {
 }
 
 func run(ctx context.Context, c config, out, progress io.Writer) error {
+	switch {
+	case c.manualFrom != "":
+		return rewriteManual(c.manualFrom)
+	case c.manual:
+		return runManual(ctx, c, out, progress)
+	}
 	dir, err := workDir(c.dir)
 	if err != nil {
 		return err
@@ -247,8 +280,11 @@ func run(ctx context.Context, c config, out, progress io.Writer) error {
 		}
 		b := &bencher{options: c.options, benchmark: testenv.Tool(h, "redis-benchmark"), progress: progress, started: time.Now()}
 		b.referee.left = c.repeat
-		writeHeader(ctx, out, b)
 		defer b.referee.write(out)
+		if os.Getenv(roleVar) == roleNetwork {
+			return b.runOnNetwork(ctx, h, c, out)
+		}
+		writeHeader(ctx, out, b)
 		if c.memory || c.encrypted || c.fresh || c.scripts || c.sweep != nil || c.peak != nil || c.hugeKey != nil || c.collections != nil || c.fragmentation != nil || c.churn > 0 || c.json || c.gcKeys+c.gcHashes+c.loadKeys+c.idle+c.vectors+c.verifyMB+len(c.starts)+len(c.snapshots)+len(c.search) > 0 || c.sustain > 0 {
 			return b.runData(ctx, h, c, out)
 		}
@@ -258,14 +294,16 @@ func run(ctx context.Context, c config, out, progress io.Writer) error {
 		}{
 			{opInstalled, func() error { return b.runInstalled(ctx, h, c, out) }},
 			{opLayers, func() error { return b.runLayers(ctx, h, c, out) }},
-			{opInstalledZones, func() error { return b.runZones(ctx, h, c, c.layers, out) }},
-			{opZones, func() error { return b.runZones(ctx, h, c, nil, out) }},
+			{opZones, func() error { return b.runZones(ctx, h, c, out) }},
 		} {
 			if slices.Contains(c.ops, part.op) && !c.redisOnly {
 				if err := b.withServers(h, part.run); err != nil {
 					return err
 				}
 			}
+		}
+		if err := runIsolated(ctx, c, dir, out, progress); err != nil {
+			return err
 		}
 		single, three := &table{title: "One etcd member"}, &table{title: "Three etcd members"}
 		for _, set := range []struct {

@@ -27,12 +27,19 @@ const (
 	opEtcds        = "etcds"
 	opRegions      = "regions"
 
-	opInstalled      = "installed"
-	opInstalledZones = "installed-zones"
-	opLayers         = "layers"
+	opInstalled         = "installed"
+	opInstalledZones    = "installed-zones"
+	opInstalledIdle     = "installed-idle"
+	opInstalledFailover = "installed-failover"
+	opInstalledSustain  = "installed-sustain"
+	opLayers            = "layers"
 )
 
-var ownTables = []string{opZones, opCluster, opProxy, opRelay, opMigration, opEtcds, opRegions, opInstalled, opInstalledZones, opLayers}
+var (
+	// networkOps run servers on hosts of their own, in network namespaces.
+	networkOps = []string{opInstalledZones, opInstalledIdle, opInstalledFailover, opInstalledSustain}
+	ownTables  = append([]string{opZones, opCluster, opProxy, opRelay, opMigration, opEtcds, opRegions, opInstalled, opLayers}, networkOps...)
+)
 
 // benchCase is one load, put on several servers in turn.
 type benchCase struct {
@@ -61,6 +68,11 @@ type options struct {
 	ops       []string
 	clients   []int
 	pipelines []int
+}
+
+// periods is n times the length of a measurement.
+func (o options) periods(n float64) time.Duration {
+	return time.Duration(n * o.seconds * float64(time.Second))
 }
 
 // cases lists a set's cases: every operation with every number of clients and
@@ -150,6 +162,15 @@ func (b *bencher) on(s *server, c benchCase) contestant {
 	}}
 }
 
+// under makes a contestant of a server under our own load.
+func (s *server) under(l load) contestant {
+	l.addr, l.login, l.metered = s.addr, s.login, s
+	return contestant{s.name, func(ctx context.Context, requests int) (sample, error) {
+		l.requests = requests
+		return l.run(ctx)
+	}}
+}
+
 // timed adds the server's processor time to what run measures.
 func (s *server) timed(run func() (sample, error)) (sample, error) {
 	front, all, cpuErr := s.cpu()
@@ -222,7 +243,7 @@ func (b *bencher) calibrate(ctx context.Context, c benchCase, t contestant) (int
 		if s, err = t.run(ctx, n); err != nil {
 			return 0, err
 		}
-		if float64(n)/s.Ops >= enough.Seconds() {
+		if float64(max(n, s.Requests))/s.Ops >= enough.Seconds() {
 			break
 		}
 		n = n * 8

@@ -100,3 +100,27 @@ func micros(d time.Duration) string {
 	}
 	return fmt.Sprintf("%.1f", float64(d)/float64(time.Microsecond))
 }
+
+// rounded prints three significant digits, and at most two decimals.
+func rounded(v float64) string {
+	switch {
+	case v < 10:
+		return fmt.Sprintf("%.2f", v)
+	case v < 100:
+		return fmt.Sprintf("%.1f", v)
+	}
+	step := math.Pow(10, math.Floor(math.Log10(v))-2)
+	return thousands(math.Round(v/step) * step)
+}
+
+func inUnits(d, unit time.Duration) string {
+	if d < 0 {
+		return "-"
+	}
+	return rounded(float64(d) / float64(unit))
+}
+
+// writeTableHead prints the header of a table that has so many columns of text, and then numbers.
+func writeTableHead(w io.Writer, header string, text int) {
+	fmt.Fprintf(w, "%s\n|%s%s\n", header, strings.Repeat("---|", text), strings.Repeat("--:|", strings.Count(header, "|")-1-text))
+}

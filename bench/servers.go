@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"errors"
 	"net"
 	"path/filepath"
 	"strconv"
@@ -36,13 +35,17 @@ type server struct {
 	tlsAddr, caFile string // "": it does not serve TLS
 
 	login      login // at addr
-	supervises bool  // front only starts the processes that serve, so their CPU time is unknown
+	supervises bool  // its processes start others, which count too
 }
 
 // cpu returns the processor time used so far by the front process and by all.
 func (s *server) cpu() (front, all time.Duration, err error) {
 	if s.supervises {
-		return 0, 0, errors.ErrUnsupported
+		tree, err := s.processes()
+		for _, p := range tree {
+			all += p.cpu
+		}
+		return all, all, err
 	}
 	front, err = s.front.CPU()
 	if err != nil {

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"math/rand/v2"
 	"slices"
 	"strconv"
 	"strings"
@@ -12,7 +11,6 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
-	"github.com/redoubtdb/redoubt/internal/base/respreply"
 	"github.com/redoubtdb/redoubt/internal/test/stores"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 )
@@ -28,15 +26,15 @@ const (
 
 // zonedShard has a node and an etcd member in each zone.
 type zonedShard struct {
-	server          // the primary, or its relay
+	server          // the primary
 	etcd            *stores.Etcd
 	leader, primary int // their zones
 }
 
 // startZonedShard starts the first node away from etcd's leader, as two of three are, and waits until the primary has
 // moved. If the flags turn follow-etcd-leader off, it stays there.
-func startZonedShard(tb testenv.TB, c config, on layers) *zonedShard {
-	s := startStack(tb, on, zoneCount, stores.EtcdOptions{PeerLinks: true, Args: c.etcdFlags})
+func startZonedShard(tb testenv.TB, c config) *zonedShard {
+	s := startStack(tb, nil, zoneCount, stores.EtcdOptions{PeerLinks: true, Args: c.etcdFlags})
 	z := &zonedShard{etcd: s.etcd}
 	z.etcd.SpreadOverZones(c.zoneLatency)
 	store, first := stores.StartVersityGW(tb), z.etcd.Leader()+1
@@ -67,7 +65,7 @@ func startZonedShard(tb testenv.TB, c config, on layers) *zonedShard {
 		}
 		return fmt.Errorf("etcd's leader is in zone %d; nodes: %+v", z.leader, registered)
 	})
-	z.server = *s.entrance(tb, c.redoubt, &nodes[z.primary])
+	z.server = nodes[z.primary]
 	for zone, n := range nodes {
 		if z.rest = append(z.rest, z.etcd.Process(zone)); zone != z.primary {
 			z.rest = append(z.rest, n.front)
@@ -76,18 +74,20 @@ func startZonedShard(tb testenv.TB, c config, on layers) *zonedShard {
 	return z
 }
 
-// setters connects clients that each send one SET per call, pipelined with the waits. Their connections end with ctx.
-func (b *bencher) setters(ctx context.Context, s *server, n int, waits ...string) (clients []func(context.Context) error, err error) {
-	for i := range n {
+// setters connects clients that each send one SET per call, pipelined with the waits.
+func (b *bencher) setters(ctx context.Context, s *server, n int, waits ...string) ([]func(context.Context) error, error) {
+	return s.callers(ctx, load{clients: n, pipeline: 1, writes: allWrites, keys: b.keys, size: b.size, last: waits})
+}
+
+// callers connects the clients of a load, which each send one batch per call. Their connections end with ctx.
+func (s *server) callers(ctx context.Context, l load) (clients []func(context.Context) error, err error) {
+	for i := range l.clients {
 		conn, err := s.login.dial(ctx, s.addr)
 		if err != nil {
 			return nil, err
 		}
 		context.AfterFunc(ctx, func() { conn.Close() })
-		c := &loadClient{
-			load: load{pipeline: 1, writes: allWrites, keys: b.keys, size: b.size, last: waits},
-			conn: conn, r: respreply.NewReader(conn), rng: rand.New(rand.NewPCG(1, uint64(i))),
-		}
+		c := l.newClient(conn, i)
 		clients = append(clients, func(context.Context) error { return c.batch(0) })
 	}
 	return clients, nil
@@ -95,20 +95,19 @@ func (b *bencher) setters(ctx context.Context, s *server, n int, waits ...string
 
 // zoneLoad is a row of the table, and its measurements.
 type zoneLoad struct {
-	name  string
-	bare  bool    // its requests go to etcd
-	other *server // or to this reference server
+	name string
+	bare bool // its requests go to etcd
 	paced
 	samples         []sample
 	writes, appends int
 }
 
 // runZones measures write latency in three zones against the floor, a bare put at etcd's leader.
-func (b *bencher) runZones(ctx context.Context, h *testenv.Program, c config, on layers, out io.Writer) error {
+func (b *bencher) runZones(ctx context.Context, h *testenv.Program, c config, out io.Writer) error {
 	b.say("starting three zones, and waiting for the primary to move to etcd's leader")
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	z := startZonedShard(h, c, on)
+	z := startZonedShard(h, c)
 	clients, err := b.setters(ctx, &z.server, zoneClients)
 	if err != nil {
 		return err
@@ -116,7 +115,7 @@ func (b *bencher) runZones(ctx context.Context, h *testenv.Program, c config, on
 	put := putProbe(z.etcd.Client(h, z.etcd.Endpoints()[z.leader]))
 	var puts atomic.Int64
 	barePut := []func(context.Context) error{func(ctx context.Context) error { return put.once(ctx, int(puts.Add(1))) }}
-	second := time.Duration(b.seconds * float64(time.Second))
+	second := b.periods(1)
 	loads := []*zoneLoad{
 		{name: "put at etcd's leader (the floor)", bare: true, paced: paced{clients: barePut, length: 2 * second}},
 		{name: "lone SET", paced: paced{clients: clients[:1], length: 2 * second}},
@@ -128,13 +127,6 @@ func (b *bencher) runZones(ctx context.Context, h *testenv.Program, c config, on
 	}
 	putInterval := warmUp.interval * time.Duration(warmUp.writes) / time.Duration(max(1, warmUp.appends))
 	loads = append(loads, &zoneLoad{name: "puts at the rate of those appends", bare: true, paced: paced{slices.Repeat(barePut, zoneClients), putInterval, warmUp.length}})
-	if len(on) > 0 {
-		more, err := b.valkeyLoads(ctx, startZonedValkey(h, c.zoneLatency), loads[1], loads[2])
-		if err != nil {
-			return err
-		}
-		loads = append(loads, more...)
-	}
 	for round := range b.rounds {
 		for _, l := range loads {
 			if err := b.measureInZones(ctx, z, l); err != nil {
@@ -149,9 +141,6 @@ func (b *bencher) runZones(ctx context.Context, h *testenv.Program, c config, on
 	}
 	fmt.Fprintf(out, "\n## Writes across three zones\n\nA node and an etcd member in each zone, %v apart each way. The primary is %s, and clients are in the primary's zone. "+
 		"Node flags: `%s`.\n\n", c.zoneLatency, where, strings.Join(append([]string{"--follow-etcd-leader"}, c.nodeFlags...), " "))
-	if len(on) > 0 {
-		fmt.Fprintf(out, "With these layers of an installation: `%v`. Valkey has TLS, a password, `appendfsync always` and a replica in each other zone.\n\n", on)
-	}
 	writeZoneLoads(out, loads)
 	leader, err := z.etcd.FindLeader(ctx)
 	if err == nil && leader != z.leader {
@@ -163,9 +152,6 @@ func (b *bencher) runZones(ctx context.Context, h *testenv.Program, c config, on
 func (b *bencher) measureInZones(ctx context.Context, z *zonedShard, l *zoneLoad) error {
 	var before, after int
 	s, err := b.referee.take(readTicks, func() (s sample, err error) {
-		if l.other != nil {
-			return l.other.timed(func() (sample, error) { return l.run(ctx) })
-		}
 		if before, err = committed(ctx, &z.server); err != nil {
 			return s, err
 		}

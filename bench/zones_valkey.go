@@ -2,12 +2,12 @@ package main
 
 import (
 	"context"
+	"crypto/rand"
 	"fmt"
 	"net"
 	"slices"
-	"strings"
-	"time"
 
+	"github.com/redoubtdb/redoubt/internal/test/cluster"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 )
 
@@ -23,21 +23,28 @@ const (
 	waitDisks   = "WAITAOF 1 1 0"
 )
 
-// startZonedValkey starts a primary with TLS and a password, and a replica in each other zone. Replication has no TLS,
-// like the links between etcd's members.
-func startZonedValkey(tb testenv.TB, latency time.Duration) *server {
+// startZonedValkey starts a primary and two replicas, each on its own host. Clients and replicas use TLS and a password.
+func startZonedValkey(tb testenv.TB, network *cluster.Network) *server {
+	const port = "6379"
 	files := testenv.NewTLS(tb)
-	s := valkey9.startTLS(tb, files, withFsync, slices.Concat(durable, []string{"--repl-diskless-sync-delay", "0"})...)
-	link := testenv.NewProxy(tb, s.addr)
-	link.SetLatency(latency)
-	host, port, err := net.SplitHostPort(link.Addr())
-	check(tb, err)
-	s.secure(tb, files)
-	for range zoneCount - 1 {
-		replica := valkey9.build.Start(tb, slices.Concat(durable, []string{"--replicaof", host, port, "--primaryauth", s.login.password})...)
-		s.rest = append(s.rest, replica.Process())
+	s := &server{name: valkey9.name, login: login{tls: clientTLS(files.Client().RootCAs, "localhost"), password: rand.Text()}}
+	args := slices.Concat(durable, []string{
+		"--port", "0", "--tls-port", port, "--save", "", "--requirepass", s.login.password, "--primaryauth", s.login.password,
+		"--tls-cert-file", files.CertFile, "--tls-key-file", files.KeyFile, "--tls-ca-cert-file", files.CAFile,
+		"--tls-auth-clients", "no", "--tls-replication", "yes", "--repl-diskless-sync-delay", "0",
+	})
+	for zone := range zoneCount {
+		host := network.NewHost()
+		addr := net.JoinHostPort(host.Address, port)
+		p := testenv.Start(tb, host.Command(testenv.Tool(tb, string(valkey9.build)), append([]string{"--dir", tb.TempDir()}, args...)...))
+		if zone == 0 {
+			s.addr, s.front, args = addr, p, append(args, "--replicaof", host.Address, port)
+			waitWritable(tb, s)
+			continue
+		}
+		s.rest = append(s.rest, p)
 		testenv.Eventually(tb, ready, "Valkey's replica has its append-only file", func(ctx context.Context) error {
-			info, err := login{}.info(ctx, replica.Addr)
+			info, err := s.login.info(ctx, addr)
 			if err == nil && (info["master_link_status"] != "up" || info["aof_enabled"] != "1" || info["aof_rewrite_in_progress"] != "0") {
 				err = fmt.Errorf("INFO has %v", info)
 			}
@@ -45,22 +52,4 @@ func startZonedValkey(tb testenv.TB, latency time.Duration) *server {
 		})
 	}
 	return s
-}
-
-// valkeyLoads returns the rows that repeat two of Redoubt's on Valkey.
-func (b *bencher) valkeyLoads(ctx context.Context, s *server, lone, busy *zoneLoad) (loads []*zoneLoad, err error) {
-	for _, row := range []struct {
-		like  *zoneLoad
-		waits []string
-	}{
-		{lone, []string{waitReplica, waitDisks}}, {busy, []string{waitDisks}},
-		{lone, []string{waitReplica}}, {busy, []string{waitReplica}},
-	} {
-		l := &zoneLoad{name: fmt.Sprintf("%s, %s with %s", row.like.name, valkey9.name, strings.Join(row.waits, " and ")), other: s, paced: row.like.paced}
-		if l.clients, err = b.setters(ctx, s, len(l.clients), row.waits...); err != nil {
-			return nil, err
-		}
-		loads = append(loads, l)
-	}
-	return loads, nil
 }

@@ -27,12 +27,15 @@ type Host struct {
 	disk    string // as the router sees it
 }
 
-func (n *Network) newHost() *Host {
+// NewHost adds a host on which nothing runs yet.
+func (n *Network) NewHost() *Host {
 	t := n.t
 	t.Helper()
 	h := &Host{t: t, network: n, disk: t.TempDir()}
-	system(t, "mount", "-t", "tmpfs", "-o", diskSize, "disk", h.disk)
-	t.Cleanup(func() { system(t, "umount", "--lazy", h.disk) })
+	if !n.RealDisks {
+		system(t, "mount", "-t", "tmpfs", "-o", diskSize, "disk", h.disk)
+		t.Cleanup(func() { system(t, "umount", "--lazy", h.disk) })
+	}
 	holder := testenv.Start(t, testenv.Command{Name: "host", Path: "unshare", Args: []string{
 		"--net", "--mount", "sh", "-ec", `mount --bind "$0" "$1"; ip link set lo up; echo booted; exec sleep infinity`, h.disk, n.mountPoint,
 	}})

@@ -49,7 +49,7 @@ func NewMachine(t testenv.TB, name, program string) *Machine {
 // NewMachine prepares a machine on a new Host, where it uses the default ports.
 func (n *Network) NewMachine(name, program string) *Machine {
 	n.t.Helper()
-	h := n.newHost()
+	h := n.NewHost()
 	m := &Machine{t: n.t, Name: name, Host: h, program: filepath.Join(n.t.TempDir(), "redoubt"), Dir: home.Dir(filepath.Join(h.disk, machineDir))}
 	m.env = []string{home.Env + "=" + filepath.Join(n.mountPoint, machineDir)}
 	m.Install(program)

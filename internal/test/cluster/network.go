@@ -41,6 +41,9 @@ func Isolated() bool { return os.Getenv(isolatedVar) != "" }
 
 // Network routes packets between Hosts and exposed servers. The calling process is the router, and reaches them all.
 type Network struct {
+	// RealDisks gives new hosts a directory instead of a tmpfs, so that syncs take time. FillDisk does not work on those.
+	RealDisks bool
+
 	t          testenv.TB
 	mountPoint string // of each host's disk, as the host sees it
 	cuts       map[string]bool

@@ -1,0 +1,127 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+)
+
+// distantZones is a one-way latency next to which CPU time hardly counts, so that it shows a protocol's round trips.
+const distantZones = 20 * time.Millisecond
+
+// A zoneCase is a load of SETs at one distance, and the rows of the servers that it was put on.
+type zoneCase struct {
+	latency time.Duration // one way
+	rate    int           // 0: one client
+	rows    string
+}
+
+// writeLatency compares three servers with Valkey and two replicas.
+func (n *networkBench) writeLatency(ctx context.Context) error {
+	fmt.Fprintf(n.out, "\n## Three servers across zones\n\n`SET` of %d bytes; medians of %d rounds. Round trips are the median latency divided by the network's round trip.\n\n", n.size, n.rounds)
+	writeTableHead(n.out, "| Round trip between zones, ms | Writes | Server | Median, ms | p99, ms | Round trips | Writes/s reached | CPU per write, µs | Cores busy |", 3)
+	if err := n.writeLatencyAt(ctx, n.c.zoneLatency); err != nil {
+		return err
+	}
+	return n.writeLatencyAt(ctx, distantZones)
+}
+
+func (n *networkBench) writeLatencyAt(ctx context.Context, latency time.Duration) error {
+	cases := []*zoneCase{{latency: latency}, {latency: latency, rate: n.c.zoneRate}}
+	err := n.eachBuild(zoneCount, latency, func(in *installation) error {
+		home := in.arrange()
+		if err := warmUp(ctx, &in.server); err != nil {
+			return err
+		}
+		for _, k := range cases {
+			if err := n.measureWrites(ctx, k, &in.server, in.name); err != nil {
+				return err
+			}
+			if primary, leader, err := in.layout(ctx); primary != home || leader != home {
+				return errors.Join(err, errors.New("the primary or etcd's leader moved during a measurement"))
+			}
+		}
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	err = n.withServers(n.h, func() error {
+		spreadHosts(n.h, latency)
+		valkey := startZonedValkey(n.h, n.network)
+		for _, k := range cases {
+			waits := []string{waitDisks}
+			if k.rate == 0 {
+				waits = []string{waitReplica, waitDisks}
+			}
+			if err := n.measureWrites(ctx, k, valkey, valkey.name+", `WAITAOF`", waits...); err != nil {
+				return err
+			}
+			if err := n.measureWrites(ctx, k, valkey, valkey.name+", `WAIT`", waitReplica); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+	for _, k := range cases {
+		fmt.Fprint(n.out, k.rows)
+	}
+	return err
+}
+
+// warmUp lets the primary learn which of etcd's members answers soonest. It tries another in at most one append of 16.
+func warmUp(ctx context.Context, s *server) error {
+	const appends = 300
+	_, err := s.under(load{clients: 1, pipeline: 1, writes: allWrites, keys: 1}).run(ctx, appends)
+	return err
+}
+
+// measureWrites adds a row to the case.
+func (n *networkBench) measureWrites(ctx context.Context, k *zoneCase, s *server, name string, waits ...string) (err error) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	clients, label, writes := 1, "one client", paced{length: n.periods(1.5)}
+	if k.rate > 0 {
+		// A client has one write in flight, so each needs several round trips between its writes.
+		clients, label = max(zoneClients, int(8*k.latency.Seconds()*float64(k.rate))), thousands(float64(k.rate))+" a second"
+		writes = paced{interval: time.Duration(clients) * time.Second / time.Duration(k.rate), length: n.periods(2)}
+	}
+	if writes.clients, err = n.setters(ctx, s, clients, waits...); err != nil {
+		return err
+	}
+	samples := make([]sample, 1+n.rounds) // the first only warms up
+	for i := range samples {
+		samples[i], err = n.referee.take(readTicks, func() (sample, error) {
+			return s.timed(func() (sample, error) { return writes.run(ctx) })
+		})
+		if err != nil {
+			return err
+		}
+		n.say("zones %v apart, %s: %s, p50 %s ms", k.latency, label, name, millis(samples[i].P50))
+	}
+	r, roundTrip := summarize(samples[1:]), 2*k.latency
+	if r.P50 < roundTrip*9/10 {
+		return fmt.Errorf("%s answered in %v, so its writes did not cross the zones", name, r.P50)
+	}
+	k.rows += fmt.Sprintf("| %g | %s | %s | %s | %s | %.1f | %s | %s | %s |\n", float64(roundTrip.Microseconds())/1000, label, name,
+		inUnits(r.P50, time.Millisecond), inUnits(r.P99, time.Millisecond), float64(r.P50)/float64(roundTrip), rounded(r.Ops), inUnits(r.AllCPU, time.Microsecond), percent(r.Busy))
+	return nil
+}
+
+// sustainedWrites writes for long enough that uploads, compaction and snapshots have to keep up.
+func (n *networkBench) sustainedWrites(ctx context.Context) error {
+	const size = 1 << 10
+	length := n.periods(45)
+	fmt.Fprintf(n.out, "\n## Sustained writes on three servers\n\nFifty clients write random 1 KiB values to one shard in pipelines of 16, for at least %.0f s and without network latency.\n\n", length.Seconds())
+	writeTableHead(n.out, "| Server | MB/s | In the slowest 10 s | Highest p99 of a pipeline, ms |", 1)
+	return n.eachBuild(zoneCount, 0, func(in *installation) error {
+		in.arrange()
+		l := load{addr: in.addr, login: in.login, clients: 50, pipeline: 16, writes: allWrites, keys: sustainData / size, size: size, random: true}
+		got, err := n.keepUp(ctx, l, length, "sustained writes")
+		if err == nil {
+			fmt.Fprintf(n.out, "| %s | %.1f | %.1f | %s |\n", in.name, got.rate, got.lowest, inUnits(got.p99, time.Millisecond))
+		}
+		return err
+	})
+}
