@@ -44,7 +44,7 @@ func TestLinksLeadSomewhere(t *testing.T) {
 		}
 	}
 	// The Terraform provider has a docs directory of its own, whose pages have lowercase names.
-	const cited = `docs/([A-Z]+|(getting-started|concepts|operating|reference|internals)/[a-z-]+)\.md(#[a-z0-9_-]+)?`
+	const cited = `docs/([A-Z]+|(getting-started|guides|concepts|operating|reference|internals)/[a-z-]+)\.md(#[a-z0-9_-]+)?`
 	for _, found := range grep(t, cited, ":!internal/test/golden/testdata") {
 		file, link, _ := strings.Cut(found, ":docs/")
 		if err := follow(link); err != nil {

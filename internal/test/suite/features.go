@@ -72,6 +72,11 @@ var features = []feature{
 		tests:   `encrypt|rotat|kms|tls|secured`,
 	},
 	{
+		name:    "the guides",
+		sources: `docs/guides/`,
+		tests:   `TestGuide`,
+	},
+	{
 		name:    "redoubt server",
 		sources: `internal/app/machine/ internal/storage/bucketclock/ internal/app/childexit/ control/agent/ cmd/internal/cli/machinecmd/ cmd/internal/cli/servercmd/`,
 		tests:   `test/(servers|operator)/|installed`,
