@@ -7,6 +7,7 @@ import (
 
 	"github.com/redoubtdb/redoubt/internal/data/jsondoc"
 	"github.com/redoubtdb/redoubt/internal/data/jsonpath"
+	"github.com/redoubtdb/redoubt/internal/data/libm"
 )
 
 var (
@@ -88,7 +89,7 @@ var (
 		(*big.Int).Add,
 	}
 	jsonMultiply = jsonArithmetic{multiplyInts, func(a, b float64) float64 { return a * b }, (*big.Int).Mul}
-	jsonPower    = jsonArithmetic{powerOfInt, math.Pow, widePower}
+	jsonPower    = jsonArithmetic{powerOfInt, libm.Pow, widePower}
 )
 
 func multiplyInts(a, b int64) (int64, bool) {

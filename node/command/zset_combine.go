@@ -266,7 +266,7 @@ func (q *zcombination) eachCommon(fn func(member []byte, score float64) bool) {
 			if !found {
 				return true
 			}
-			sum = q.aggregate(sum, q.counted(other)*in.weight)
+			sum = q.aggregate(sum, float64(q.counted(other)*in.weight))
 		}
 		return fn(member, sum)
 	})

@@ -62,7 +62,7 @@ func near(angle float64) (known *direction, r, sin, cos float64) {
 
 // turned is a*(1+cos) + b*(r+sin), where a and b have rests.
 func turned(a, aRest, b, bRest, r, sin, cos float64) (float64, float64) {
-	product := b * r
+	product := float64(b * r)
 	rest := math.FMA(b, r, -product) + aRest + float64(a*cos) + float64(b*sin) + float64(bRest*r)
 	sum := a + product
 	// What a + product lacks, whichever is larger.
@@ -99,5 +99,5 @@ func arcsine(x float64) float64 {
 		return angle
 	}
 	whole, rest := preciseSine(angle)
-	return angle + ((x-whole)-rest)/math.Sqrt(1-x*x)
+	return angle + ((x-whole)-rest)/math.Sqrt(1-float64(x*x))
 }

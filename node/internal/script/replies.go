@@ -6,8 +6,8 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/redoubtdb/redoubt/internal/data/libm"
 	"github.com/redoubtdb/redoubt/node/internal/script/lua"
-	"github.com/redoubtdb/redoubt/node/internal/script/lua/libm"
 	"github.com/redoubtdb/redoubt/node/resp"
 )
 

@@ -44,7 +44,7 @@ type fusion struct {
 // part is what one side adds to a document's score. Ranks begin at 1.
 func (f *fusion) part(side, rank int, score float64) float64 {
 	if f.linear {
-		return f.weights[side] * score
+		return float64(f.weights[side] * score)
 	}
 	return 1 / (f.constant + float64(rank))
 }

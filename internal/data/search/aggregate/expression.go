@@ -4,6 +4,8 @@ import (
 	"math"
 	"strconv"
 	"strings"
+
+	"github.com/redoubtdb/redoubt/internal/data/libm"
 )
 
 // An expression computes a value, which is never missing, from the columns of a record.
@@ -38,7 +40,7 @@ var operators = []struct {
 	{"*", precedenceProduct, arithmetic(func(a, b float64) float64 { return a * b })},
 	{"/", precedenceProduct, arithmetic(func(a, b float64) float64 { return a / b })},
 	{"%", precedenceProduct, arithmetic(math.Mod)},
-	{"^", precedencePower, arithmetic(math.Pow)},
+	{"^", precedencePower, arithmetic(libm.Pow)},
 }
 
 // logical returns an operator that skips its right operand if the truth of the left one is decisive.

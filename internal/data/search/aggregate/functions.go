@@ -6,6 +6,8 @@ import (
 	"time"
 	"unicode"
 	"unicode/utf8"
+
+	"github.com/redoubtdb/redoubt/internal/data/libm"
 )
 
 // maxSplitParts is the number of parts after which split stops, as in Redis.
@@ -22,10 +24,10 @@ var functions = map[string]function{
 
 	"abs":   numeric(math.Abs),
 	"ceil":  numeric(math.Ceil),
-	"exp":   numeric(math.Exp),
+	"exp":   numeric(libm.Exp),
 	"floor": numeric(math.Floor),
-	"log":   numeric(math.Log),
-	"log2":  numeric(math.Log2),
+	"log":   numeric(libm.Log),
+	"log2":  numeric(libm.Log2),
 	"sqrt":  numeric(math.Sqrt),
 
 	"lower":      changeCase(unicode.ToLower),

@@ -122,7 +122,7 @@ func (s *summary) add(columns []Value) int64 {
 			s.count, s.sum, s.lowest, s.highest = s.count+1, s.sum+f, min(s.lowest, f), max(s.highest, f)
 			delta := f - s.mean
 			s.mean += delta / s.count
-			s.squares += delta * (f - s.mean)
+			s.squares += float64(delta * (f - s.mean))
 		}
 	}
 	return 0

@@ -74,7 +74,7 @@ func (c Config) prepare(data []byte) (Vector, error) {
 	var squares float64
 	for i := range c.Dim {
 		f := c.Type.get(data, i) * scale
-		squares += f * f
+		squares += float64(f * f)
 	}
 	length := math.Sqrt(squares)
 	for i := range c.Dim {
@@ -88,7 +88,7 @@ func prepareFloat32(data []byte, normalize bool) bool {
 	var squares float64
 	for rest := data; len(rest) >= 4; rest = rest[4:] {
 		f := float64(math.Float32frombits(binary.LittleEndian.Uint32(rest)))
-		squares += f * f
+		squares += float64(f * f)
 	}
 	if !(squares <= math.MaxFloat64) {
 		return false

@@ -134,8 +134,10 @@ resume:
 			}
 		case opSub:
 			if b, c := &r[uint8(in.b)], &r[uint8(in.c)]; b.IsNumber() && c.IsNumber() {
-				*a = Number(b.Float() - c.Float())
-				continue
+				if x := b.Float() - c.Float(); nativeNaN || !math.IsNaN(x) {
+					*a = Number(x)
+					continue
+				}
 			}
 		case opMul:
 			if b, c := &r[uint8(in.b)], &r[uint8(in.c)]; b.IsNumber() && c.IsNumber() {
@@ -146,8 +148,10 @@ resume:
 			}
 		case opDiv:
 			if b, c := &r[uint8(in.b)], &r[uint8(in.c)]; b.IsNumber() && c.IsNumber() {
-				*a = Number(b.Float() / c.Float())
-				continue
+				if x := b.Float() / c.Float(); nativeNaN || !math.IsNaN(x) {
+					*a = Number(x)
+					continue
+				}
 			}
 		case opMod:
 			if b, c := &r[uint8(in.b)], &r[uint8(in.c)]; b.IsNumber() && c.IsNumber() {
@@ -158,23 +162,31 @@ resume:
 			}
 		case opAddK:
 			if b := &r[uint8(in.b)]; b.IsNumber() {
-				*a = Number(b.Float() + k[in.c].Float())
-				continue
+				if x := b.Float() + k[in.c].Float(); nativeNaN || !math.IsNaN(x) {
+					*a = Number(x)
+					continue
+				}
 			}
 		case opSubK:
 			if b := &r[uint8(in.b)]; b.IsNumber() {
-				*a = Number(b.Float() - k[in.c].Float())
-				continue
+				if x := b.Float() - k[in.c].Float(); nativeNaN || !math.IsNaN(x) {
+					*a = Number(x)
+					continue
+				}
 			}
 		case opMulK:
 			if b := &r[uint8(in.b)]; b.IsNumber() {
-				*a = Number(b.Float() * k[in.c].Float())
-				continue
+				if x := b.Float() * k[in.c].Float(); nativeNaN || !math.IsNaN(x) {
+					*a = Number(x)
+					continue
+				}
 			}
 		case opDivK:
 			if b := &r[uint8(in.b)]; b.IsNumber() {
-				*a = Number(b.Float() / k[in.c].Float())
-				continue
+				if x := b.Float() / k[in.c].Float(); nativeNaN || !math.IsNaN(x) {
+					*a = Number(x)
+					continue
+				}
 			}
 		case opModK:
 			if b := &r[uint8(in.b)]; b.IsNumber() {

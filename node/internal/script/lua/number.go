@@ -5,7 +5,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/redoubtdb/redoubt/node/internal/script/lua/libm"
+	"github.com/redoubtdb/redoubt/internal/data/libm"
 )
 
 // FormatNumber converts a number to text as Lua does, with C's "%.14g".

@@ -2,8 +2,9 @@ package lua
 
 import (
 	"math"
+	"runtime"
 
-	"github.com/redoubtdb/redoubt/node/internal/script/lua/libm"
+	"github.com/redoubtdb/redoubt/internal/data/libm"
 )
 
 // unaryPriority is how tightly not, - and # bind.
@@ -34,6 +35,17 @@ var arithmeticOps = map[token]opcode{'+': opAdd, '-': opSub, '*': opMul, '/': op
 
 // arithmetic computes one of opAdd to opPow, or opNegate of a.
 func arithmetic(op opcode, a, b float64) float64 {
+	x := nativeArithmetic(op, a, b)
+	if math.IsNaN(x) && !math.IsNaN(a) && !math.IsNaN(b) {
+		return libm.Invalid
+	}
+	return x
+}
+
+// nativeNaN says whether the processor gives libm.Invalid for 0/0. arm64 gives the other sign, which a script can print.
+const nativeNaN = runtime.GOARCH == "amd64"
+
+func nativeArithmetic(op opcode, a, b float64) float64 {
 	if math.IsNaN(a) && (op == opAdd || op == opMul) {
 		// Of two NaNs the first one propagates, and the Go compiler may swap these operands.
 		b = a

@@ -5,6 +5,7 @@ import (
 	"math"
 	"slices"
 
+	"github.com/redoubtdb/redoubt/internal/data/libm"
 	"github.com/redoubtdb/redoubt/internal/data/search/query"
 	"github.com/redoubtdb/redoubt/internal/data/search/schema"
 )
@@ -39,7 +40,7 @@ func (s Scorer) usesStatistics() bool {
 // idf is the inverse document frequency of a term that some of all documents have.
 func (s Scorer) idf(some, all int) float64 {
 	if s.standard() {
-		return math.Log(1 + (float64(max(all-some, 0))+0.5)/(float64(some)+0.5))
+		return libm.Log(1 + (float64(max(all-some, 0))+0.5)/(float64(some)+0.5))
 	}
 	return math.Logb(1 + float64(all+1)/float64(max(some, 1)))
 }
@@ -97,7 +98,7 @@ func (m *Matches) Score(d *Doc) (score float64) {
 }
 
 func (r *ranking) bm25(l *leaf, frequency, length float64) float64 {
-	return l.weight * l.idf * frequency * k1Plus1 / (frequency + k1*(1-lengthWeight+lengthWeight*length/r.averageLength))
+	return l.weight * l.idf * frequency * k1Plus1 / (frequency + float64(k1*(1-lengthWeight+lengthWeight*length/r.averageLength)))
 }
 
 // normalize maps a score of BM25STD to one of the scorer. It keeps the order.
@@ -162,9 +163,9 @@ func (m *Matches) classicScore(d *Doc) (score float64) {
 	}
 	for _, i := range m.found {
 		l := &m.leaves.all[i]
-		term := l.weight * l.idf * l.frequency
+		term := float64(l.weight * l.idf * l.frequency)
 		if m.scorer == BM25 {
-			term /= l.frequency + k1*(1+m.averageLength)/2
+			term /= l.frequency + float64(k1*(1+m.averageLength)/2)
 		}
 		score += term
 	}

@@ -4,8 +4,8 @@ import (
 	"math"
 	"math/rand/v2"
 
+	"github.com/redoubtdb/redoubt/internal/data/libm"
 	"github.com/redoubtdb/redoubt/node/internal/script/lua"
-	"github.com/redoubtdb/redoubt/node/internal/script/lua/libm"
 )
 
 const radiansPerDegree = float64(math.Pi) / 180

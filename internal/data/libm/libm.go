@@ -1,5 +1,6 @@
 // Package libm has the functions of C's math library for which Go's results are not good enough to
-// stand in: Go's math.Pow(10, -5) and math.Log10(1000), for example, are one bit off.
+// stand in: Go's math.Pow(10, -5) and math.Log10(1000), for example, are one bit off, and the last bit
+// of many results depends on the processor.
 //
 // The functions here compute with about 100 bits and round once. Their results are correctly rounded
 // in practice, as those of glibc nearly always are. NaN has the sign that it has on x86-64.
@@ -35,7 +36,7 @@ func (a wide) add(b wide) wide {
 
 func (a wide) mul(b wide) wide {
 	p := float64(a.hi * b.hi)
-	return sum(p, math.FMA(a.hi, b.hi, -p)+(a.hi*b.lo+a.lo*b.hi))
+	return sum(p, math.FMA(a.hi, b.hi, -p)+(float64(a.hi*b.lo)+float64(a.lo*b.hi)))
 }
 
 func (a wide) div(b wide) wide {
@@ -108,6 +109,14 @@ func Log(x float64) float64 {
 func Log10(x float64) float64 {
 	if x > 0 && isFinite(x) {
 		return log(x).div(ln10).hi
+	}
+	return logLimit(x)
+}
+
+// Log2 is C's log2.
+func Log2(x float64) float64 {
+	if x > 0 && isFinite(x) {
+		return log(x).div(ln2).hi
 	}
 	return logLimit(x)
 }
