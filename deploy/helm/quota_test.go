@@ -10,7 +10,7 @@ import (
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 )
 
-// The quota is at least four times the sum of the head limits, or else the notes warn.
+// The quota is at least four times the sum of the head limits, or else the notes warn. They also warn without TLS.
 func TestEtcdQuotaCoversTheShards(t *testing.T) {
 	t.Parallel()
 	const GiB, perShard = 1 << 30, 4 * etcdfence.DefaultHeadLimit
@@ -21,7 +21,7 @@ func TestEtcdQuotaCoversTheShards(t *testing.T) {
 		warns bool
 	}{
 		{"nodes=3", 2 * GiB, false},
-		{"config.head-limit=1GiB", 4 * GiB, false},
+		{"config.head-limit=1GiB,tls.secret=certs", 4 * GiB, false},
 		{"config.head-limit=1000000000", 4e9, false},
 		{sharded(1), 8 * perShard, false},
 		{sharded(3), 8 * perShard, false},
@@ -36,6 +36,9 @@ func TestEtcdQuotaCoversTheShards(t *testing.T) {
 		})
 		if err != nil || code != 0 {
 			t.Fatalf("%s: %v, %s", c.set, err, out)
+		}
+		if warns := strings.Contains(out, "WARNING: TLS is off"); warns == strings.Contains(c.set, "tls.secret") {
+			t.Errorf("%s: the warning about TLS is %v", c.set, warns)
 		}
 		_, rest, _ := strings.Cut(out, `"--quota-backend-bytes=`)
 		quota, _, _ := strings.Cut(rest, `"`)
