@@ -49,8 +49,13 @@ func applyStages(t *testing.T) map[string]applied {
 	b := newBench(t)
 	const file = "policies.tftest.hcl"
 	write(t, filepath.Join(b.dir, "aws/policies", file), readFile(t, "testdata", file))
-	b.mustRun(t, "aws", "init", "-no-color", "-backend=false", "-test-directory=policies")
-	output, err := b.run("aws", "test", "-json", "-verbose", "-test-directory=policies")
+	return b.testStages(t, "aws", "policies")
+}
+
+// testStages runs the tests in a directory of a module, and returns what each apply leaves.
+func (b *bench) testStages(t *testing.T, module, directory string) map[string]applied {
+	b.mustRun(t, module, "init", "-no-color", "-backend=false", "-test-directory="+directory)
+	output, err := b.run(module, "test", "-json", "-verbose", "-test-directory="+directory)
 	stages := map[string]applied{}
 	for line := range strings.Lines(output) {
 		var message struct {
@@ -249,6 +254,17 @@ func multiRegionKey(t *testing.T, before, after applied) {
 		"the bucket takes it":     control.may(put, storeARN+ownObject, create, keys{"s3:x-amz-server-side-encryption-aws-kms-key-id": arn}),
 	})
 	expect(t, false, map[string]bool{"host: open the state": host.may("kms:Decrypt", arn, state)})
+
+	// The other region keeps a cluster's objects under its replica of this key, and the rest under its bucket's.
+	viaS3 := keys{"kms:ViaService": "s3.eu-west-1.amazonaws.com"}
+	for _, remote := range []string{"arn:of-west", strings.Replace(arn, "eu-central-1", "eu-west-1", 1)} {
+		expect(t, true, map[string]bool{
+			"control: read under " + remote:  control.may("kms:Decrypt", remote, viaS3),
+			"control: write under " + remote: control.may("kms:GenerateDataKey", remote, viaS3),
+			"host: read under " + remote:     host.may("kms:Decrypt", remote, viaS3),
+		})
+		expect(t, false, map[string]bool{"host: open the state with " + remote: host.may("kms:Decrypt", remote, state)})
+	}
 }
 
 func wrappedKeys(t *testing.T, host, control, etcd caller) {

@@ -229,6 +229,13 @@ module "control" {
   prometheus_security_group_ids = var.prometheus_security_group_ids
 }
 
+check "backup_state" {
+  assert {
+    condition     = var.backup_state != null || var.multi_region_key != "off"
+    error_message = "If etcd is lost, all users, API tokens and CAs are lost with it. Set backup_state = true to keep a copy in the bucket, or false to accept that."
+  }
+}
+
 module "monitoring" {
   source            = "./modules/monitoring"
   name              = var.name

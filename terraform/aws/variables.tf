@@ -496,7 +496,7 @@ variable "primary_key_arn" {
 }
 
 variable "backup_state" {
-  description = "Keep an encrypted copy of the control plane's users, tokens and CAs in the bucket and its mirrors (--backup-state). If null, it is on with a multi_region_key."
+  description = "Keep an encrypted copy of the control plane's users, tokens and CAs in the bucket and its mirrors (--backup-state). Recommended: without it, they are lost with etcd. If null, it is on with a multi_region_key, and otherwise off with a warning."
   type        = bool
   default     = null
   validation {
@@ -506,7 +506,7 @@ variable "backup_state" {
 }
 
 variable "mirror_stores" {
-  description = "Stores of other regions that clusters can name in mirror_store: the bucket, prefix, region and KMS key of each."
+  description = "Stores of other regions that clusters can name in mirror_store: the bucket, prefix, region and KMS key (that region's output kms_key_arn) of each. Its replicas of the multi-Region keys are granted too."
   type        = map(object({ bucket = string, prefix = string, region = string, kms_key_arn = string }))
   default     = {}
   validation {

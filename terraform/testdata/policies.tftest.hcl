@@ -20,6 +20,7 @@ variables {
   own_key_arns   = ["arn:aws:kms:eu-central-1:123456789012:key/own"]
   audit          = { days = 400, mode = "COMPLIANCE" }
   oidc           = "identities: []"
+  backup_state   = false
   nat_gateways   = "per_az"
 
   mirror_stores   = { west = { bucket = "west", prefix = "redoubt", region = "eu-west-1", kms_key_arn = "arn:of-west" } }
@@ -72,6 +73,7 @@ run "multi_region" {
   variables {
     isolation        = "on"
     multi_region_key = "primary"
+    backup_state     = null
   }
   override_resource {
     target = module.storage.aws_kms_key.multi_region

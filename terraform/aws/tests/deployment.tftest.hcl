@@ -3,6 +3,8 @@ mock_provider "aws" {
 }
 
 variables {
+  backup_state = false
+
   redoubt_binary = {
     url    = "s3://shop-artifacts/redoubt/1.0.0/redoubt"
     sha256 = "0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcdef"
@@ -14,6 +16,10 @@ variables {
 }
 
 run "defaults" {
+  variables {
+    backup_state = null
+  }
+  expect_failures = [check.backup_state]
   assert {
     condition     = output.etcd_sizing == { quota_bytes = 8589934592, data_size = 40, instance_type = "m7g.large" }
     error_message = "Existing deployments keep their etcd."

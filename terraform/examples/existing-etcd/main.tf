@@ -15,7 +15,7 @@ locals {
 
 # With the default key policy, auto scaling cannot launch instances whose disks use the key.
 resource "aws_kms_key" "this" {
-  description         = "Disks and logs of ${var.name}"
+  description         = "Disks and master key of ${var.name}"
   enable_key_rotation = true
   policy = jsonencode({
     Version = "2012-10-17"
@@ -62,6 +62,7 @@ locals {
     certificate          = { parameters = var.etcd.parameters }
     secret_key_arn       = var.secret_key_arn
     kms_key_arn          = aws_kms_key.this.arn
+    encryption           = { key_arn = aws_kms_key.this.arn }
     log_group_name       = aws_cloudwatch_log_group.this.name
     log_group_arn        = aws_cloudwatch_log_group.this.arn
     metrics_namespace    = "Redoubt/${var.name}"
@@ -106,6 +107,7 @@ module "control" {
   endpoint_address          = var.endpoint_address
   client_security_group_ids = []
   client_cidrs              = var.client_cidrs
+  backup_state              = true # without it, users, API tokens and CAs are lost with etcd
   deletion_protection       = false
   nodes                     = { security_group_id = module.hosts.security_group_id, ports = { first = 6379, last = 6479 } }
 }

@@ -72,7 +72,7 @@ module "launch" {
       Sid       = "MirrorKey${i}"
       Effect    = "Allow"
       Action    = ["kms:GenerateDataKey", "kms:Decrypt"]
-      Resource  = [store.kms_key_arn]
+      Resource  = concat([store.kms_key_arn], [for arn in module.launch.multi_region_key_arns : replace(arn, ":${var.platform.region}:", ":${store.region}:")])
       Condition = { StringEquals = { "kms:ViaService" = "s3.${store.region}.amazonaws.com" } }
     }],
   )

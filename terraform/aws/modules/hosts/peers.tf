@@ -22,7 +22,7 @@ locals {
       Sid       = "PeerKey${i}"
       Effect    = "Allow"
       Action    = ["kms:Decrypt"]
-      Resource  = [store.kms_key_arn]
+      Resource  = concat([store.kms_key_arn], [for arn in module.launch.multi_region_key_arns : replace(arn, ":${var.platform.region}:", ":${store.region}:")])
       Condition = { StringEquals = { "kms:ViaService" = "s3.${store.region}.amazonaws.com" } }
     },
   ]])

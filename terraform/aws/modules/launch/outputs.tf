@@ -27,3 +27,8 @@ output "group_tags" {
   description = "The provider's default tags except Name, for auto scaling groups."
   value       = { for key, value in local.default_tags : key => value if key != "Name" }
 }
+
+output "multi_region_key_arns" {
+  description = "The multi-Region keys that clusters can use. In another region's bucket, S3 encrypts a cluster's objects with that region's replica."
+  value       = [for arn in local.cluster_key_arns : arn if strcontains(arn, ":key/mrk-")]
+}

@@ -27,6 +27,10 @@ variables {
 
 run "applies" {
   assert {
+    condition     = alltrue([for text in ["REDOUBT_BACKUP_STATE=\"true\"", "REDOUBT_ENCRYPTION_KEY="] : strcontains(module.control.files["/etc/redoubt/machine.env"], text)])
+    error_message = "Users and CAs would be lost with etcd."
+  }
+  assert {
     condition = length(setsubtract(["kms:CreateGrant", "kms:GenerateDataKeyWithoutPlaintext"], flatten([
       for statement in jsondecode(aws_kms_key.this.policy).Statement : statement.Action
       if endswith(try(statement.Condition.ArnEquals["aws:PrincipalArn"], ""), "/AWSServiceRoleForAutoScaling")
