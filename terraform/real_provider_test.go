@@ -33,7 +33,9 @@ func TestRealProviderAppliesExamples(t *testing.T) {
 		prepare    func(*motoRun)
 		instances  int
 		defaultTag string // the value of Deployment
+		operate    func(*motoRun)
 	}{
+		"aws-servers": {instances: 3, defaultTag: "redoubt", prepare: func(*motoRun) {}, operate: operateServers},
 		"aws-complete": {instances: 8, defaultTag: "redoubt-redoubt", prepare: func(r *motoRun) {
 			r.write("test.auto.tfvars", `isolation = "on"`)
 		}},
@@ -75,6 +77,9 @@ func TestRealProviderAppliesExamples(t *testing.T) {
 				t.Errorf("%d instances are running, want %d", instances, example.instances)
 			}
 			r.planOnly()
+			if example.operate != nil {
+				example.operate(r)
+			}
 
 			r.terraform("destroy", "-auto-approve", "-refresh=false")
 			if left := r.machines(); len(left) > 0 {
@@ -95,10 +100,12 @@ func TestRealProviderUpgradesInPlace(t *testing.T) {
 	archive := filepath.Join(t.TempDir(), "modules.tar")
 	r.output("git", "-C", testenv.Root(t), "archive", "--output", archive, earlier+":terraform", "aws")
 	r.output("tar", "-C", r.bench.dir, "-xf", archive)
+	r.write("main.tf", strings.Replace(readFile(t, r.folder, "main.tf"), "backup_state = true", "", 1)) // not an input yet
 	r.terraform("init")
 	r.terraform("apply", "-auto-approve")
 
 	r.bench.copyTree(t)
+	r.write("state_override.tf", "module \"redoubt\" {\n  backup_state = false\n}\n")
 	r.terraform("init")
 	tags := []string{
 		"aws_launch_template.tag_specifications", "aws_autoscaling_group.launch_template", "aws_autoscaling_group.tag",

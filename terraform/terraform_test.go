@@ -27,7 +27,7 @@ var passed = regexp.MustCompile(`Success! [1-9]\d* passed, 0 failed`)
 func TestModules(t *testing.T) {
 	t.Parallel()
 	b := newBench(t)
-	for _, root := range []string{"aws", "examples/aws-complete", "examples/existing-etcd"} {
+	for _, root := range []string{"aws", "examples/aws-servers", "examples/aws-complete", "examples/existing-etcd"} {
 		t.Run(root, func(t *testing.T) {
 			t.Parallel()
 			b.mustRun(t, root, "init", "-no-color", "-backend=false")

@@ -24,7 +24,7 @@ const noLoss = "No acknowledged write was lost."
 
 var printedURL = regexp.MustCompile(`rediss://[^\s'"]+`)
 
-// TestThreeHosts takes three installations through their lives with the commands of the README and the manual, while
+// TestThreeHosts takes four installations through their lives with the commands of the README and the manual, while
 // applications write.
 func TestThreeHosts(t *testing.T) {
 	if !*threeHosts {
@@ -46,6 +46,14 @@ func TestThreeHosts(t *testing.T) {
 			{"snapshot", in.damageSnapshot}, {"segment", in.loseSegment}, {"master", in.loseMasterKey}, {"address", in.changeAddress},
 			{"upgrade", in.upgrade}, {"recover", in.loseEtcd}, {"rebuild", in.loseAllHosts}, {"partition", in.partition},
 			{"renew", in.renew}, {"replace", in.replaceAll},
+		})
+	})
+	t.Run("aws", func(t *testing.T) {
+		c := newCloud(t)
+		c.found(t)
+		c.take(t, []step{
+			{"replace", c.replaceInstances}, {"reboot", c.rebootWithoutSSM}, {"volume", c.loseFoundersVolume},
+			{"upgrade", c.upgradePackage}, {"rebuild", c.loseAllVolumes},
 		})
 	})
 	t.Run("previous", func(t *testing.T) {
@@ -221,8 +229,8 @@ func (in *installation) loseEtcd(t *testing.T) {
 	contains(t, in.follow(t, recoverSection, in.all()), "Nothing was changed", noLoss)
 }
 
-// loseAllHosts leaves only the bucket and the operator's files.
-func (in *installation) loseAllHosts(t *testing.T) {
+// destroyAll leaves only the bucket and the operator's files.
+func (in *installation) destroyAll(t *testing.T) {
 	var sealed []int
 	for _, l := range in.ledgers {
 		sealed = append(sealed, l.Count())
@@ -234,11 +242,14 @@ func (in *installation) loseAllHosts(t *testing.T) {
 	for _, h := range in.hosts {
 		h.destroy(t)
 	}
-	in.setHosts(t, in.boot(t, "a"), in.boot(t, "b"), in.boot(t, "f"))
 	for i, l := range in.ledgers {
 		l.KeepFirst(sealed[i])
 	}
+}
 
+func (in *installation) loseAllHosts(t *testing.T) {
+	in.destroyAll(t)
+	in.setHosts(t, in.boot(t, "a"), in.boot(t, "b"), in.boot(t, "f"))
 	first := in.hosts[0]
 	first.enter(t, pageCommands(t, installSection)[0].line)
 	contains(t, first.enter(t, "! redoubt server --init --store "+in.store(), in.s3.Env()...), "already has an installation")

@@ -35,7 +35,8 @@ const writeEvery = 50 * time.Millisecond
 type installation struct {
 	*network
 	hosts    []*serverHost
-	dns      atomic.Pointer[[]string] // what endpointName resolves to
+	endpoint string                   // the DNS name for all hosts
+	dns      atomic.Pointer[[]string] // what it resolves to
 	version  string                   // of the release in dist
 	ledgers  []*ledger.Ledger
 	shardsOf map[string]int // the pages create shop, and testdata/main.tf orders
@@ -45,19 +46,25 @@ type installation struct {
 
 // newInstallation boots four empty hosts.
 func newInstallation(t *testing.T) *installation {
-	in := &installation{network: newNetwork(t), shardsOf: map[string]int{"shop": 1}}
-	in.app = &application{serverHost: in.boot(t, "app")}
+	in := newSite(t, endpointName)
 	in.setHosts(t, in.boot(t, "a"), in.boot(t, "b"), in.boot(t, "c"))
 	return in
 }
 
-// setHosts also points endpointName at them.
+// newSite boots only the application's host.
+func newSite(t *testing.T, endpoint string) *installation {
+	in := &installation{network: newNetwork(t), endpoint: endpoint, shardsOf: map[string]int{"shop": 1}}
+	in.app = &application{serverHost: in.boot(t, "app")}
+	return in
+}
+
+// setHosts also points the DNS name at them.
 func (in *installation) setHosts(t *testing.T, hosts ...*serverHost) {
 	var addresses []string
 	table := "127.0.0.1 localhost\n"
 	for _, h := range hosts {
 		addresses = append(addresses, h.address)
-		table += h.address + " " + endpointName + "\n"
+		table += h.address + " " + in.endpoint + "\n"
 	}
 	in.hosts = hosts
 	in.dns.Store(&addresses)
@@ -103,7 +110,7 @@ func (in *installation) follow(t *testing.T, section string, on prompts, fill ..
 		var env []string
 		c.line = strings.NewReplacer(fill...).Replace(c.line)
 		switch {
-		case strings.HasPrefix(c.line, "eval "):
+		case strings.HasPrefix(c.line, "eval "), strings.HasPrefix(c.line, "export "):
 			session += c.line + "\n"
 			continue
 		case strings.Contains(c.line, "--init"):
@@ -259,7 +266,7 @@ func (in *installation) dialer(t *testing.T, ca string) func(context.Context, st
 		if err != nil {
 			return nil, err
 		}
-		if hosts := *in.dns.Load(); name == endpointName {
+		if hosts := *in.dns.Load(); name == in.endpoint {
 			address = net.JoinHostPort(hosts[rand.N(len(hosts))], port)
 		}
 		d := tls.Dialer{NetDialer: &net.Dialer{Timeout: time.Second}, Config: &tls.Config{RootCAs: roots, ServerName: name}}

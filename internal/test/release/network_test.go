@@ -9,6 +9,7 @@ import (
 	"net/url"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -70,23 +71,32 @@ func newNetwork(t *testing.T) *network {
 			check(t, os.RemoveAll(n.logs))
 		}
 	})
-	target, err := url.Parse(n.s3.Endpoint)
-	check(t, err)
-	listener, err := net.Listen("tcp", bridgeAddress+":0")
-	check(t, err)
-	forward := httputil.NewSingleHostReverseProxy(target)
-	proxy := &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	forward := proxyTo(t, n.s3.Endpoint)
+	n.s3Endpoint = serveOnBridge(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		address, _, _ := strings.Cut(r.RemoteAddr, ":")
 		if _, unavailable := n.s3Outages.Load(address); unavailable {
 			w.WriteHeader(http.StatusServiceUnavailable)
 			return
 		}
 		forward.ServeHTTP(w, r)
-	})}
-	go proxy.Serve(listener)
-	t.Cleanup(func() { proxy.Close() })
-	n.s3Endpoint = "http://" + listener.Addr().String()
+	}))
 	return n
+}
+
+func proxyTo(t *testing.T, endpoint string) http.Handler {
+	target, err := url.Parse(endpoint)
+	check(t, err)
+	return httputil.NewSingleHostReverseProxy(target)
+}
+
+// serveOnBridge returns the URL at which hosts reach h.
+func serveOnBridge(t *testing.T, h http.Handler) string {
+	listener, err := net.Listen("tcp", bridgeAddress+":0")
+	check(t, err)
+	server := &http.Server{Handler: h}
+	go server.Serve(listener)
+	t.Cleanup(func() { server.Close() })
+	return "http://" + listener.Addr().String()
 }
 
 // serverHost is a machine of scripts/machine on the bridge.
@@ -96,16 +106,22 @@ type serverHost struct {
 	link          string // its port on the bridge
 	init          int    // the PID of its systemd
 	logFile       string
-	dir           string // what it writes
+	dir           string   // what it writes
+	flags         []string // further ones for systemd-nspawn
+	env           []string // of all its processes
 }
 
 // boot starts an empty host at a new address.
 func (n *network) boot(t *testing.T, name string) *serverHost {
-	h := &serverHost{booted: booted{t: n.t}, name: name, address: newAddress()}
-	h.logFile = filepath.Join(n.logs, name+"-"+h.address+".log")
-	h.dir = n.t.TempDir()
-	write(t, h.dir+"/upper/etc/hostname", name+"\n")
-	write(t, h.dir+"/upper/etc/systemd/system.conf.d/test.conf", "[Manager]\nDefaultEnvironment=AWS_EC2_METADATA_DISABLED=true\n")
+	return n.bootHost(t, &serverHost{name: name, address: newAddress(), env: []string{"AWS_EC2_METADATA_DISABLED=true"}})
+}
+
+// bootHost starts h with an empty root disk.
+func (n *network) bootHost(t *testing.T, h *serverHost) *serverHost {
+	h.t, h.dir = n.t, n.t.TempDir()
+	h.logFile = filepath.Join(n.logs, h.name+"-"+h.address+"-"+filepath.Base(h.dir)+".log")
+	write(t, h.dir+"/upper/etc/hostname", h.name+"\n")
+	write(t, h.dir+"/upper/etc/systemd/system.conf.d/test.conf", "[Manager]\nDefaultEnvironment="+strings.Join(h.env, " ")+"\n")
 	n.start(t, h)
 	run(t, h.shell("rm /usr/bin/openssl; ! command -v openssl etcdctl redoubt-etcdctl")...)
 	return h
@@ -114,10 +130,10 @@ func (n *network) boot(t *testing.T, name string) *serverHost {
 // start boots a host from its disk.
 func (n *network) start(t *testing.T, h *serverHost) {
 	h.init = 0
-	h.process = testenv.Start(n.t, testenv.Command{Name: "host-" + h.name, Path: script(t, "machine"), Args: []string{
+	h.process = testenv.Start(n.t, testenv.Command{Name: "host-" + h.name, Path: script(t, "machine"), Args: append([]string{
 		"boot", h.dir, "--private-network", "--resolv-conf=delete", "--hostname=" + h.name, "--bind=" + n.home + ":/root",
 		"--bind-ro=" + testenv.Tool(t, "terraform") + ":/usr/bin/terraform",
-	}})
+	}, h.flags...)})
 	n.t.Cleanup(func() { h.destroy(n.t) })
 	await(t, "active", h.command("systemctl", "is-active", "multi-user.target")...)
 	h.init = childOf(t, childOf(t, h.process.PID(), "systemd-nspawn"), "systemd")
@@ -125,7 +141,8 @@ func (n *network) start(t *testing.T, h *serverHost) {
 
 	pid := strconv.Itoa(h.init)
 	h.link = "port" + pid
-	run(t, "ip", "link", "add", "name", h.link, "up", "type", "veth", "peer", "name", "eth0", "netns", pid)
+	mac := append(net.HardwareAddr{2, 0}, net.ParseIP(h.address).To4()...).String() // the same after a reboot
+	run(t, "ip", "link", "add", "name", h.link, "up", "type", "veth", "peer", "name", "eth0", "address", mac, "netns", pid)
 	h.setAddress(t, h.address)
 	h.connect(t)
 }
@@ -143,7 +160,7 @@ func childOf(t *testing.T, parent int, name string) int {
 
 // shell returns the command that runs a script as root.
 func (h *serverHost) shell(text string, env ...string) []string {
-	args := append([]string{"env", "AWS_EC2_METADATA_DISABLED=true", "CHECKPOINT_DISABLE=1", "TF_CLI_ARGS=-no-color"}, env...)
+	args := slices.Concat([]string{"env", "CHECKPOINT_DISABLE=1", "TF_CLI_ARGS=-no-color"}, h.env, env)
 	return h.command(append(args, "timeout", fmt.Sprint(patience.Seconds()), "bash", "-eo", "pipefail", "-c", text)...)
 }
 

@@ -123,7 +123,7 @@ resource "aws_vpc_endpoint" "s3" {
         Sid       = "Store"
         Effect    = "Allow"
         Principal = "*"
-        Action    = ["s3:GetObject", "s3:PutObject", "s3:DeleteObject", "s3:AbortMultipartUpload", "s3:ListBucket"]
+        Action    = concat(["s3:GetObject", "s3:PutObject", "s3:DeleteObject", "s3:AbortMultipartUpload", "s3:ListBucket"], var.extra_bucket_actions)
         Resource  = flatten([for arn in concat([var.bucket_arn], var.other_bucket_arns, var.access_point_arn[*]) : [arn, "${arn}/*"]])
       },
       {

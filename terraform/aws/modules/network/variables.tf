@@ -65,3 +65,9 @@ variable "import_bucket_arns" {
   type        = list(string)
   default     = []
 }
+
+variable "extra_bucket_actions" {
+  description = "Further actions that the S3 endpoint allows on the buckets that machines write."
+  type        = list(string)
+  default     = []
+}
