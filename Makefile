@@ -1,6 +1,6 @@
 # Everything a contributor runs; `make` alone lists it.
 .DEFAULT_GOAL := help
-.PHONY: help tools build check vulncheck test ci test-all test-changed thresholds quick soak leaks operator migration faults crashes failover pauses reconnects hostile compat frameworks fuzz bench kube aws stores dist test-dist test-hosts walk clean
+.PHONY: help tools build check vulncheck test ci test-all test-changed thresholds quick soak leaks operator migration faults crashes failover pauses reconnects hostile compat frameworks fuzz bench kube aws stores dist test-dist test-hosts test-arm64 walk clean
 
 # Options of the targets below.
 N ?= $(if $(filter compat,$(MAKECMDGOALS)),1000,200)
@@ -131,6 +131,10 @@ test-hosts: tools ## as root: run the manual's runbooks on three servers in netw
 	@scripts/machine prepare
 	@go mod download
 	go test -count=1 -v -timeout 120m -exec 'unshare --net' ./internal/test/release -run 'TestThreeHosts/($(SITES))/($(STEPS))' -hosts
+
+test-arm64: ## core tests, golden data and failovers of the arm64 build under QEMU (ONLY="fused core golden failover")
+	@scripts/bootstrap arm64
+	@scripts/arm64 $(ONLY)
 
 walk: ## as root, after make dist: type docs/operating/install.md on a fresh machine
 	@scripts/bootstrap machine

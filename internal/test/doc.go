@@ -6,6 +6,7 @@
 //	cluster      starts nodes, agents, control planes, devs, servers and regions
 //	suite        runs the checks and tests of `make test`, `make ci` and `make test-all`
 //	typecheck    type-checks the source for other platforms
+//	fused        finds fused multiply-adds in the arm64 build, `make test-arm64`
 //	logtest      a log on real storage that a test writes entry by entry
 //	clocktest    a wall clock that a test steps, and its witnesses
 //	ledger       a writer that checks that no acknowledged write is lost
