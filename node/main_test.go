@@ -20,6 +20,7 @@ import (
 	"github.com/redoubtdb/redoubt/internal/app/objectserver"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 	"github.com/redoubtdb/redoubt/node/command/commandtest"
+	"github.com/redoubtdb/redoubt/node/internal/iobuf"
 	"github.com/redoubtdb/redoubt/s3segments"
 )
 
@@ -34,6 +35,7 @@ var (
 // alone if it depends on a short lease or timeout, or measures the process's memory or etcd's size.
 // Tests that wait for leases and timers use simulate instead.
 func TestMain(m *testing.M) {
+	iobuf.Poison()
 	dir, err := os.MkdirTemp("", "redoubt-node-test-")
 	if err != nil {
 		panic(err)

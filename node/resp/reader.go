@@ -4,6 +4,7 @@ import (
 	"io"
 
 	"github.com/redoubtdb/redoubt/internal/base/large"
+	"github.com/redoubtdb/redoubt/node/internal/iobuf"
 )
 
 // Sizes of a Reader's buffer, in bytes.
@@ -116,7 +117,7 @@ func (r *Reader) Size() int { return len(r.buf) }
 // arguments, which take more than the arguments themselves where those are short.
 func (r *Reader) Memory() int {
 	const spanSize, argSize = 16, 24
-	return len(r.buf) + spanSize*cap(r.spans) + argSize*cap(r.args)
+	return cap(r.buf) + spanSize*cap(r.spans) + argSize*cap(r.args)
 }
 
 // Fill reads from src once, into the free space of the buffer, which it makes
@@ -226,8 +227,16 @@ func (r *Reader) resizeEmpty() {
 
 // replace moves what waits to the start of a new buffer of the given size.
 func (r *Reader) replace(size int) {
-	buf := large.Make(size, size)
+	var buf []byte
+	if size <= large.From { // a longer one may become a stored value
+		buf = iobuf.Get(size)[:size]
+	} else {
+		buf = large.Make(size, size)
+	}
 	r.w = large.Copy(buf, r.buf[r.r:r.w])
+	if !r.given && len(r.buf) <= large.From {
+		iobuf.Put(r.buf)
+	}
 	r.r = 0
 	r.buf = buf
 	r.given = false

@@ -67,7 +67,11 @@ func (j *Journal) Read(in uint64, reply []byte) {
 	if keep+len(reply) > MaxEarlier {
 		keep = 0
 	}
-	j.keepUnlogged(keep)
+	if keep == 0 && 2*len(reply) > cap(j.unlogged) {
+		j.unlogged = j.unlogged[:0] // a client that keeps reading long values reuses the buffer
+	} else {
+		j.keepUnlogged(keep)
+	}
 	j.Out, j.unlogged = j.Out+uint64(len(reply)), append(j.unlogged, reply...)
 	j.references.keep(j.Out-uint64(len(j.unlogged)), j.Out)
 }
