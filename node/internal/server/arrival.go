@@ -33,6 +33,8 @@ type Nodes struct {
 	Leads     func(epoch int64) bool // whether this node leads the term; 0: any
 	Elected   func() bool            // whether it has won a term that is not over, begun or not
 	Begin     func(epoch int64)      // waits a moment for a term that this node has won, to begin
+	// LocalLinks opens a Unix socket for the relays of this host.
+	LocalLinks bool
 	// Report answers who has a key of the channel, or refuses to.
 	Report func(key string, q insight.Question) (insight.Report, error)
 	// Observes tells whether a key of the channel is an observer's.

@@ -9,6 +9,7 @@ import (
 	"github.com/redoubtdb/redoubt/internal/base/large"
 	"github.com/redoubtdb/redoubt/node/command"
 	"github.com/redoubtdb/redoubt/node/internal/engine"
+	"github.com/redoubtdb/redoubt/node/internal/forward/channel"
 	"github.com/redoubtdb/redoubt/node/resp"
 )
 
@@ -40,7 +41,7 @@ type batch struct {
 	// Only on a resumable link.
 	offsets       []uint64 // offsets[i] is the request offset after command i
 	confirmations []confirmation
-	spare         []byte // takes turns with w.B, see frame
+	framer        channel.Framer
 
 	protocolErr error // of the bytes behind the commands
 	resumeAt    int   // the command that a suspended batch goes on with

@@ -21,7 +21,8 @@ const (
 	// maxHeld is how many bytes of replies may wait for a commit before the
 	// connection stops reading.
 	maxHeld = 1 << 20
-	// longCommand is how many bytes of a command that is still arriving are worth a goroutine.
+	// longCommand is how many bytes of a command that is still arriving are worth a goroutine. A stream stays longer with
+	// its loop, which has to read the link anyway.
 	longCommand = 32 << 10
 	// shortPipeline is up to how many commands are not worth corking the log for.
 	shortPipeline = 16
@@ -69,6 +70,7 @@ type conn struct {
 	parked     atomic.Bool  // it is left to the loop
 	silence    atomic.Int32 // for how many seconds, see lookAfter
 	known      bool         // it has said something, see meet
+	unopened   bool         // a stream whose loop has yet to read its hello
 	forwarded  bool         // by a relay or another node
 	class      linkClass    // what it counts toward
 
@@ -124,7 +126,7 @@ func (c *conn) fill() error {
 	if c.newLimits.Swap(false) {
 		c.rd.SetLimits(c.srv.cfg.limits())
 	}
-	if c.loop != nil && len(c.early) == 0 && c.rd.Buffered() < longCommand {
+	if c.loop != nil && len(c.early) == 0 && (c.rd.Buffered() < longCommand || c.stream() != nil && c.rd.Buffered() < patient) {
 		return c.park()
 	}
 	c.alone()

@@ -7,7 +7,7 @@
 //	screen, reserve       links from nodes and tools beyond maxclients
 //	conn, batch           one client: read, run, reply
 //	link                  a forwarded client whose relay can resume it
-//	shared                many forwarded clients on one link
+//	shared, local         many forwarded clients on one link, over TCP or a Unix socket
 //	loop                  many clients in one goroutine
 //	group                 a loop's ready clients under one hold of the lock
 //	output                replies in order, those held back that wait for a commit

@@ -8,12 +8,10 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/internal/base/backoff"
-	"github.com/redoubtdb/redoubt/internal/base/large"
 	"github.com/redoubtdb/redoubt/node/internal/engine"
 	"github.com/redoubtdb/redoubt/node/internal/forward/channel"
 	"github.com/redoubtdb/redoubt/node/internal/forward/resume"
 	"github.com/redoubtdb/redoubt/node/internal/netio/poller"
-	"github.com/redoubtdb/redoubt/node/resp"
 )
 
 // maintainEvery is the period of engine.Resumables.Maintain.
@@ -108,12 +106,17 @@ func (l *link) Confirm(c engine.Confirmation, replies []byte, seq, generation ui
 }
 
 func appendConfirmed(b []byte, c engine.Confirmation, replies []byte) []byte {
-	if c.Pin != "" {
-		b = channel.AppendPin(b, c.Pin)
-	} else if c.Token != nil {
-		b = channel.AppendToken(b, c.Token)
+	return channel.AppendConfirm(appendTokenOrPin(b, c), c.In, replies)
+}
+
+func appendTokenOrPin(b []byte, c engine.Confirmation) []byte {
+	switch {
+	case c.Pin != "":
+		return channel.AppendPin(b, c.Pin)
+	case c.Token != nil:
+		return channel.AppendToken(b, c.Token)
 	}
-	return channel.AppendConfirm(b, c.In, replies)
+	return b
 }
 
 // framePush returns the frames of a push. The engine's lock is held.
@@ -151,23 +154,19 @@ func (b *batch) confirm(c engine.Confirmation) {
 
 // frame replaces the batch's replies with their frames, and returns the last offset that those confirm, or 0.
 func (b *batch) frame() (confirmed uint64) {
-	replies, left, start := b.w.B, b.confirmations, 0
-	frames := large.Grow(b.spare[:0], framedSize(len(replies)))
+	f, left := &b.framer, b.confirmations
 	for i, m := range b.marks {
 		if len(left) > 0 && left[0].mark == i {
-			frames = appendConfirmed(frames, left[0].Confirmation, replies[start:left[0].end])
-			confirmed, start, left = left[0].In, left[0].end, left[1:]
+			f.Inserted = appendTokenOrPin(f.Inserted, left[0].Confirmation)
+			f.Confirm(left[0].In, left[0].end)
+			confirmed, left = left[0].In, left[1:]
 		}
 		if len(left) == 0 { // otherwise the first replies of a transaction leave with its last, and are confirmed at once
-			frames, start = channel.AppendReplies(frames, replies[start:m.end]), m.end
+			f.Replies(m.end)
 		}
-		b.marks[i].end = len(frames)
+		b.marks[i].end = f.Len()
 	}
-	b.w.B, b.spare, b.confirmations = frames, replies, b.confirmations[:0]
-	if cap(replies) > maxBatchReply {
-		resp.Recycle(replies)
-		b.spare = nil
-	}
+	b.w.B, b.confirmations = f.Apply(b.w.B), b.confirmations[:0]
 	return confirmed
 }
 
@@ -178,7 +177,6 @@ func (l *link) end(err error) {
 		return
 	}
 	l.ended = true
-	c.alone()
 	var refusal engine.Refusal
 	unasked := errors.As(err, &refusal) || errors.Is(err, errOutputLimit)
 	why, grace := cmp.Or(resume.Reason(refusal), resume.Ended), quitGrace

@@ -34,7 +34,7 @@ const (
 	// stuckAfter is how long a loop's goroutine may take for one client, give or take as much.
 	stuckAfter = 5 * time.Millisecond
 	// restAfter is how often in a row nobody has said anything before the loops are left alone until somebody does.
-	restAfter = 20
+	restAfter = 2
 	// lookEvery is how often those who say nothing are looked at.
 	lookEvery = time.Second
 )
@@ -366,9 +366,14 @@ func (c *conn) alone() {
 	}
 }
 
-// goOn serves a client that was parked or suspended.
+// goOn serves a client that was parked or suspended, or a new stream.
 func (c *conn) goOn(d *driver) {
 	c.driver = d
+	if c.unopened {
+		c.unopened = false
+		c.srv.run(c, Arrival{})
+		return
+	}
 	if c.batch != nil {
 		c.finish(c.converse(nil))
 		return

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/node/internal/engine"
+	"github.com/redoubtdb/redoubt/node/internal/iobuf"
 	"github.com/redoubtdb/redoubt/node/internal/netio/lazycond"
-	"github.com/redoubtdb/redoubt/node/resp"
 )
 
 // errOutputLimit: the client did not read its replies and passed
@@ -40,6 +40,7 @@ type output struct {
 	heldSize int64
 	reserved *reservation       // nil: none
 	muted    bool               // pushes are dropped
+	stalled  bool               // the loop continues a write to a stream, in place of the second goroutine
 	ready    int32              // how many of held wait for the client alone
 	unread   int64              // their bytes, and those being written
 	released uint64             // replies that wait for this seq or less may leave
@@ -78,6 +79,9 @@ const (
 	keepHeld   = 128     // replies: a message from each of 64 clients in one turn of a loop, and what append adds
 )
 
+// pooledCopy is the length from which the copy of a held reply is worth a pooled buffer.
+const pooledCopy = 1 << 10
+
 // recheckEvery is the period of watchLimit. The soft limit's duration is a number of seconds.
 const recheckEvery = time.Second
 
@@ -86,6 +90,13 @@ type heldReply struct {
 	b   []byte
 	// buffer is unused once this reply and those before it are written; see recycle. It may be nil.
 	buffer *[]byte
+}
+
+// release recycles the reply's buffer.
+func (h heldReply) release() {
+	if h.buffer != nil {
+		iobuf.Put(*h.buffer)
+	}
 }
 
 // mark says that the replies up to end (an offset) wait for seq.
@@ -144,9 +155,8 @@ func (o *output) takeWith(r *reservation, b []byte, marks []mark, g *engine.Comm
 	late := o.late
 	o.owed, o.late = false, nil
 	for _, m := range marks {
-		reply := keep(b[start:m.end:m.end], len(b))
-		o.held = append(o.held, heldReply{seq: m.seq, b: reply})
-		o.count(len(reply), 1)
+		o.held = append(o.held, keep(m.seq, b[start:m.end:m.end], len(b)))
+		o.count(m.end-start, 1)
 		start = m.end
 	}
 	if r != nil && start > 0 {
@@ -173,11 +183,15 @@ func (o *output) takeWith(r *reservation, b []byte, marks []mark, g *engine.Comm
 }
 
 // keep returns a reply to be held, of a batch's whole bytes.
-func keep(reply []byte, whole int) []byte {
-	if whole <= maxBatchReply {
-		return append([]byte(nil), reply...)
+func keep(seq uint64, reply []byte, whole int) heldReply {
+	switch {
+	case whole > maxBatchReply:
+		return heldReply{seq: seq, b: reply}
+	case len(reply) < pooledCopy:
+		return heldReply{seq: seq, b: append([]byte(nil), reply...)}
 	}
-	return reply
+	b := iobuf.Append(nil, reply)
+	return heldReply{seq: seq, b: b, buffer: &b}
 }
 
 // flush writes what take has left to be written at once. What the client does not take is held, in front.
@@ -189,7 +203,7 @@ func (o *output) flush(b []byte) error {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	if rest := b[n:]; err == nil && len(rest) > 0 && o.err == nil {
-		o.putBack(rest, len(b))
+		o.putBack(keep(0, rest, len(b)))
 		o.judge(0)
 	} else if o.watch != nil && !o.watch.softAt.IsZero() {
 		o.judge(0) // b no longer counts toward the soft limit
@@ -205,7 +219,7 @@ func (o *output) recycle(buffer []byte) {
 	if n := len(o.held); n > 0 {
 		o.held[n-1].buffer = new(buffer)
 	} else if !o.writing {
-		resp.Recycle(buffer)
+		iobuf.Put(buffer)
 	}
 }
 
@@ -255,37 +269,35 @@ func (o *output) see() {
 
 // list has the loop send what may leave, unless somebody is at it.
 func (o *output) list() {
-	if o.ready > 0 && !o.started && !o.writing && !o.listed {
+	if o.ready > 0 && !o.started && !o.stalled && !o.writing && !o.listed {
 		o.listed = true
 		o.loop.release(o)
 	}
 }
 
-// sendReleased is what a loop does with replies that may leave: it sends as many as the client takes at once, and has
-// the second goroutine wait for it with the others. joined is room to join replies in, which it returns.
+// sendReleased is what a loop does with replies that may leave: it sends as many as the client takes at once, and leaves
+// the others to awaitClient. joined is room to join replies in, which it returns.
 func (o *output) sendReleased(joined []byte) []byte {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	defer func() { o.listed = false }()
-	for o.err == nil && o.ready > 0 && !o.writing && !o.started {
+	for o.err == nil && o.ready > 0 && !o.writing && !o.started && !o.stalled {
 		n := o.sendable()
-		b, buffer := o.held[0].b, o.held[0].buffer
-		if n > 1 {
-			joined = o.join(joined, n)
-			b = joined
-		}
-		o.remove(n)
+		h := o.next(n, &joined)
 		o.writing = true
 		o.mu.Unlock()
-		sent, err := o.nc.WriteNow(b)
+		sent, err := o.nc.WriteNow(h.b)
 		o.mu.Lock()
-		o.unread -= int64(len(b))
-		o.count(-len(b), -n)
-		if rest := b[sent:]; err == nil && len(rest) > 0 && o.err == nil {
-			o.putBack(rest, len(b))
-			o.held[0].buffer = buffer
-		} else if buffer != nil {
-			resp.Recycle(*buffer)
+		o.unread -= int64(len(h.b))
+		o.count(-len(h.b), -n)
+		switch rest := h.b[sent:]; {
+		case err != nil || len(rest) == 0 || o.err != nil:
+			h.release()
+		case len(h.b) > maxBatchReply:
+			o.putBack(heldReply{b: rest, buffer: h.buffer})
+		default:
+			o.putBack(keep(0, rest, len(h.b)))
+			h.release()
 		}
 		o.releaseBeyond(o.heldSize)
 		if o.wrote(sent, err) == nil {
@@ -298,13 +310,26 @@ func (o *output) sendReleased(joined []byte) []byte {
 	return joined
 }
 
-// join joins the first n held replies in joined.
-func (o *output) join(joined []byte, n int) []byte {
-	joined = joined[:0]
-	for _, h := range o.held[:n] {
-		joined = append(joined, h.b...)
+// next takes the first n held replies out for one write. Several are joined in joined.
+func (o *output) next(n int, joined *[]byte) heldReply {
+	defer o.remove(n)
+	if n == 1 {
+		return o.held[0]
 	}
-	return joined
+	*joined = (*joined)[:0]
+	for _, h := range o.held[:n] {
+		*joined = append(*joined, h.b...)
+		h.release()
+	}
+	return heldReply{b: *joined}
+}
+
+// delivered accounts for the whole of h, which stands for n replies, having been written.
+func (o *output) delivered(h heldReply, n int) {
+	h.release()
+	o.unread -= int64(len(h.b))
+	o.count(-len(h.b), -n)
+	o.releaseBeyond(o.heldSize)
 }
 
 // remove takes the first n held replies out, which are about to be written.
@@ -316,14 +341,13 @@ func (o *output) remove(n int) {
 	}
 }
 
-// putBack holds what the client has not taken of a write of so many bytes, in front, and has the second goroutine wait
-// for it.
-func (o *output) putBack(rest []byte, whole int) {
-	o.held = slices.Insert(o.held, 0, heldReply{b: keep(rest, whole)})
+// putBack holds what the client has not taken of a write, in front, until it takes more.
+func (o *output) putBack(rest heldReply) {
+	o.held = slices.Insert(o.held, 0, rest)
 	o.ready++
-	o.unread += int64(len(rest))
-	o.count(len(rest), 1)
-	o.startHeld()
+	o.unread += int64(len(rest.b))
+	o.count(len(rest.b), 1)
+	o.awaitClient()
 }
 
 // judge applies client-output-buffer-limit to what waits plus more bytes.
@@ -390,21 +414,11 @@ func (o *output) writeHeld() {
 			o.changed.Wait(&o.mu)
 			continue
 		}
-		b, buffer := o.held[0].b, o.held[0].buffer
-		if n > 1 {
-			joined = o.join(joined, n)
-			b = joined
-		}
-		o.remove(n)
-		if o.write(b) != nil {
+		h := o.next(n, &joined)
+		if o.write(h.b) != nil {
 			return
 		}
-		if buffer != nil {
-			resp.Recycle(*buffer)
-		}
-		o.unread -= int64(len(b))
-		o.count(-len(b), -n)
-		o.releaseBeyond(o.heldSize)
+		o.delivered(h, n)
 		o.judge(0)
 		o.changed.Broadcast()
 		if cap(joined) > keepJoined {

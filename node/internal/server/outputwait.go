@@ -24,7 +24,9 @@ func (o *output) waitCommits(limit int64) error {
 // finish sends the remaining replies to a client whose input has ended, and nothing that is pushed from now on. It
 // gives up if one of them is still uncommitted after commitWithin.
 func (o *output) finish(commitWithin time.Duration) {
-	o.owe()
+	if o.owe(); o.idle() {
+		return
+	}
 	timer := time.AfterFunc(commitWithin, func() {
 		o.mu.Lock()
 		defer o.mu.Unlock()
@@ -34,6 +36,13 @@ func (o *output) finish(commitWithin time.Duration) {
 	})
 	defer timer.Stop()
 	o.waitFor(func() bool { return len(o.held) == 0 && !o.writing })
+}
+
+// idle reports whether all replies are written, which saves a wait its timer.
+func (o *output) idle() bool {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return o.heldSize == 0 && len(o.held) == 0 && !o.writing
 }
 
 func (o *output) waitFor(done func() bool) error {
@@ -61,6 +70,9 @@ func (o *output) during(wait func(context.Context) error) error {
 
 // drain blocks until everything was sent or cannot be, at most for d.
 func (o *output) drain(d time.Duration) {
+	if o.idle() {
+		return
+	}
 	timer := time.AfterFunc(d, func() {
 		o.mu.Lock()
 		defer o.mu.Unlock()

@@ -52,7 +52,7 @@ func (o *output) releaseBeyond(keep int64) {
 
 // ageReservation notes that the client has been written to for d.
 func (o *output) ageReservation(d time.Duration) {
-	if r := o.reserved; r != nil && o.writing {
+	if r := o.reserved; r != nil && (o.writing || o.stalled) {
 		if r.left -= d; r.left <= 0 {
 			o.releaseBeyond(0)
 		}

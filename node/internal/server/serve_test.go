@@ -18,6 +18,7 @@ import (
 	"github.com/redoubtdb/redoubt/node/internal/engine"
 	"github.com/redoubtdb/redoubt/node/internal/engine/enginetest"
 	"github.com/redoubtdb/redoubt/node/internal/engine/stats"
+	"github.com/redoubtdb/redoubt/node/internal/iobuf"
 )
 
 // single is whether connections have a goroutine each.
@@ -35,6 +36,7 @@ func testLoops() int {
 // TestMain runs all tests twice: over event loops, and without them. Except in CI, -short omits the second run.
 func TestMain(m *testing.M) {
 	flag.Parse()
+	iobuf.Poison()
 	ways := []bool{false, true}
 	if testing.Short() && os.Getenv(testenv.TierVar) != testenv.CITier {
 		ways = ways[:1]

@@ -100,17 +100,27 @@ func (s *Server) Start() {
 		if cluster {
 			a = Arrival{Cluster: true} // its clients are redirected, never forwarded
 		}
-		s.wg.Go(func() { s.accept(ln, wrap, a) })
+		s.wg.Go(func() {
+			s.accept(ln, func(nc net.Conn) {
+				s.keepAlive(nc)
+				if nc = wrap(nc); !s.receive(nc, a) {
+					s.screener.start(nc, a)
+				}
+			})
+		})
 	}
 	start(s.ln.Plain, plain, s.ln.Cluster)
 	start(s.ln.TLS, secure, s.ln.Cluster)
 	start(s.ln.ClusterPlain, plain, true)
 	start(s.ln.ClusterTLS, secure, true)
+	if s.nodes.LocalLinks {
+		s.listenLocally()
+	}
 }
 
 // accept runs one listener. The handshake of TLS is left to the connection's own
 // goroutine: whoever takes long over it holds up nobody.
-func (s *Server) accept(ln net.Listener, wrap func(net.Conn) net.Conn, a Arrival) {
+func (s *Server) accept(ln net.Listener, take func(net.Conn)) {
 	pause := 5 * time.Millisecond
 	for {
 		nc, err := ln.Accept()
@@ -129,10 +139,7 @@ func (s *Server) accept(ln net.Listener, wrap func(net.Conn) net.Conn, a Arrival
 			continue
 		}
 		pause = 5 * time.Millisecond
-		s.keepAlive(nc)
-		if nc = wrap(nc); !s.receive(nc, a) {
-			s.screener.start(nc, a)
-		}
+		take(nc)
 	}
 }
 
@@ -192,7 +199,11 @@ func (s *Server) welcome(nc net.Conn, a Arrival) bool {
 	c.weigh()
 	s.conns[c] = struct{}{}
 	s.wg.Add(1)
-	go s.run(c, a)
+	if c.unopened = c.stream() != nil && c.loop != nil; c.unopened {
+		c.watched.Post()
+	} else {
+		go s.run(c, a)
+	}
 	return true
 }
 

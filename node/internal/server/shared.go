@@ -27,11 +27,11 @@ func (s *Settings) sharedLimit() int64 {
 	return min(maxSharedLinks, max(minSharedLinks, s.ClientFiles-s.MaxClients.Load()-maxReserve))
 }
 
-// admitShared counts a shared link, if there is room for it. A sidecar has not logged in, so it leaves half of the
-// places to nodes and registered relays.
-func (s *Server) admitShared(sidecar bool) bool {
+// admitShared counts a shared link, if there is room for it. A peer that has proved no key, such as a sidecar,
+// leaves half of the places to nodes and registered relays.
+func (s *Server) admitShared(unproven bool) bool {
 	limit := s.cfg.sharedLimit()
-	if sidecar {
+	if unproven {
 		limit /= 2
 	}
 	if s.sharedLinks.Add(1) > limit {
@@ -59,10 +59,21 @@ func (c *conn) serveShared(t *tlsConn) error {
 	port := Arrival{Cluster: c.fromSidecar() && c.session.Peer().Cluster} // distrust needs it for each stream
 	c.onward = func() {
 		defer s.sharedLinks.Add(-1)
-		err := mux.New(t, p, func(st *mux.Stream) { s.acceptStream(st, port) }).Run(s.ctx)
-		s.log.Debug("a shared link has ended", "addr", t.RemoteAddr(), "err", err)
+		s.runShared(t, p, port)
 	}
 	return errMoved
+}
+
+// carrier is the connection of a shared link.
+type carrier interface {
+	net.Conn
+	ConnectionState() tls.ConnectionState
+}
+
+// runShared serves a link's streams until it ends. p may be nil.
+func (s *Server) runShared(nc carrier, p *poller.Poller, port Arrival) {
+	err := mux.New(nc, p, func(st *mux.Stream) { s.acceptStream(st, port) }).Run(s.ctx)
+	s.log.Debug("a shared link has ended", "addr", nc.RemoteAddr(), "err", err)
 }
 
 // acceptStream admits a stream as a client, or refuses it. It does not block.
@@ -93,7 +104,7 @@ func (c *conn) stream() *mux.Stream {
 // peerState identifies the process at the other end of a connection of the channel. It is zero without TLS.
 func (c *conn) peerState() tls.ConnectionState {
 	if st := c.stream(); st != nil {
-		return st.Carrier().(*tlsConn).ConnectionState()
+		return st.Carrier().(carrier).ConnectionState()
 	}
 	if t := c.tls(); t != nil {
 		return t.ConnectionState()
@@ -101,15 +112,22 @@ func (c *conn) peerState() tls.ConnectionState {
 	return tls.ConnectionState{}
 }
 
-// receiveStream reads the request with which a stream begins.
+// receiveStream reads the request with which a stream begins. It stays on the loop for a new client whose request has
+// arrived, because waking a goroutine would cost more than the rest.
 func (c *conn) receiveStream(st *mux.Stream) error {
-	if err := st.SetDeadline(time.Now().Add(c.srv.handshake)); err != nil {
-		return err
+	if st.LineLength() == 0 {
+		c.alone()
+		if err := st.SetDeadline(time.Now().Add(c.srv.handshake)); err != nil {
+			return err
+		}
 	}
 	state := c.peerState()
 	p, err := c.readHello(st, state)
 	if err != nil {
 		return err
+	}
+	if p.Resume != nil || p.State != nil || p.Epoch > 0 && !c.srv.nodes.Leads(p.Epoch) {
+		c.alone() // it may wait for a script, or for the term
 	}
 	if err := c.srv.verifyAgain(state); err != nil {
 		return errors.Join(err, channel.Answer(st, channel.ErrRevoked.Error()))

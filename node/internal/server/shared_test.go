@@ -29,6 +29,7 @@ type relayed struct {
 	port    string
 	id      atomic.Pointer[channel.Identity] // the relay's, and the only one that the primary knows
 	sidecar bool
+	local   atomic.Bool // the relay tries the Unix socket
 }
 
 func (s *relayed) DialForLoop(ctx context.Context, addr, key string) (*tlsconn.Conn, error) {
@@ -36,6 +37,13 @@ func (s *relayed) DialForLoop(ctx context.Context, addr, key string) (*tlsconn.C
 		return channel.DialAsSidecar(ctx, addr, nil)
 	}
 	return s.id.Load().DialForLoop(ctx, addr, key)
+}
+
+func (s *relayed) dialLocal(ctx context.Context, addr, key string) (*channel.Local, error) {
+	if !s.local.Load() {
+		return nil, errors.ErrUnsupported
+	}
+	return s.id.Load().DialLocal(ctx, addr, key)
 }
 
 func newIdentity(t *testing.T) *channel.Identity {
@@ -47,7 +55,7 @@ func newIdentity(t *testing.T) *channel.Identity {
 func serveRelayed(t *testing.T, resumable, sidecar bool) *relayed {
 	s, id := &relayed{sidecar: sidecar}, newIdentity(t)
 	s.id.Store(newIdentity(t))
-	s.served = serveWith(t, Nodes{Key: id.Key(), Accepting: id.Accepting(func(key string) bool { return key == s.id.Load().Key() })})
+	s.served = serveWith(t, Nodes{Key: id.Key(), LocalLinks: true, Accepting: id.Accepting(func(key string) bool { return key == s.id.Load().Key() })})
 	s.settings.ResumeConnections.Store(resumable)
 	s.settings.SidecarRelays.Store(sidecar)
 	s.engine.HeardLevel(level.Resumption)
@@ -59,7 +67,7 @@ func serveRelayed(t *testing.T, resumable, sidecar bool) *relayed {
 		return relay.Target{Addr: s.addr, Key: id.Key(), Epoch: 1, Over: func(ctx context.Context) error { <-ctx.Done(); return ctx.Err() }}, nil
 	}
 	r := relay.Start(relay.Config{
-		Listener: ln, Identity: s, Find: find, FindToResume: find, Resumptions: relay.NewResumptions(nil),
+		Listener: ln, Identity: s, DialLocal: s.dialLocal, Find: find, FindToResume: find, Resumptions: relay.NewResumptions(nil),
 		Plain: true, NoLoops: single, Most: func() int { return 1000 }, Logger: slog.New(slog.DiscardHandler),
 	})
 	t.Cleanup(func() { noError(t, r.Close()) })
@@ -71,6 +79,11 @@ func eachRelay(t *testing.T, test func(*testing.T, *relayed)) {
 	t.Run("resumable", func(t *testing.T) { test(t, serveRelayed(t, true, false)) })
 	t.Run("plain", func(t *testing.T) { test(t, serveRelayed(t, false, false)) })
 	t.Run("sidecar", func(t *testing.T) { test(t, serveRelayed(t, true, true)) })
+	t.Run("local", func(t *testing.T) {
+		s := serveRelayed(t, true, false)
+		s.local.Store(true)
+		test(t, s)
+	})
 }
 
 // crowd connects several clients for each link that the relay can have, all at once.

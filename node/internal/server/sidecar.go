@@ -30,7 +30,7 @@ func (c *conn) fromSidecar() bool { return channel.FromSidecar(c.peerState()) }
 
 // readHello reads a link's hello. A sidecar's counts toward maxmemory-clients until it is complete.
 func (c *conn) readHello(nc net.Conn, peer tls.ConnectionState) (channel.Passed, error) {
-	if channel.FromSidecar(peer) {
+	if st := c.stream(); channel.FromSidecar(peer) && (st == nil || st.LineLength() == 0) {
 		m := &metered{Conn: nc, c: c}
 		defer func() { c.mem.add(-m.charged) }()
 		nc = m

@@ -318,6 +318,13 @@ func Answer(nc net.Conn, refused string) error {
 
 // readLine reads no byte more than the line: what follows is somebody else's.
 func readLine(nc net.Conn, limit int) (string, error) {
+	if st, ok := nc.(interface{ LineLength() int }); ok {
+		if n := st.LineLength(); 0 < n && n <= limit {
+			line := make([]byte, n)
+			_, err := io.ReadFull(nc, line)
+			return string(line[:n-1]), err
+		}
+	}
 	var line []byte
 	for b := make([]byte, 1); len(line) < limit; line = append(line, b[0]) {
 		if _, err := io.ReadFull(nc, b); err != nil {

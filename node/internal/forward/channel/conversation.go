@@ -119,6 +119,26 @@ func JoinReplies(b []byte) (replies, rest []byte) {
 	return replies, b
 }
 
+// ReplyStream takes replies out of their frames as they arrive. The zero value is between two frames.
+type ReplyStream struct {
+	left int // bytes of the current frame
+}
+
+// InFrame reports whether the rest of a frame is still to come.
+func (s *ReplyStream) InFrame() bool { return s.left > 0 }
+
+// Join is JoinReplies for input that may begin and end within a frame's content.
+func (s *ReplyStream) Join(b []byte) (replies, rest []byte) {
+	n := min(s.left, len(b))
+	whole, rest := JoinReplies(b[n:])
+	s.left, replies = s.left-n, b[:n+len(whole)]
+	if len(rest) < frameHead || Kind(rest[0]) != Replies || binary.BigEndian.Uint32(rest[1:]) > MaxState {
+		return replies, rest
+	}
+	s.left = Missing(rest)
+	return append(replies, rest[frameHead:]...), nil
+}
+
 // Copy writes what a frame of size bytes holds to w, without a buffer of its own.
 func (f *Frames) Copy(w io.Writer, size int) error {
 	for size > 0 {

@@ -40,7 +40,7 @@ func feed(input []byte, piece int) (described string, _ error) {
 		}
 	}
 	for _, s := range streams {
-		described += fmt.Sprintln(s.state.id, s.state.input, s.state.credit, s.state.complete, s.state.ended == errClosedByPeer)
+		described += fmt.Sprintln(s.state.id, string(s.state.input.unread()), s.state.credit, s.state.complete, s.state.ended == errClosedByPeer)
 	}
 	return described, l.err
 }

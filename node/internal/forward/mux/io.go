@@ -18,14 +18,18 @@ const (
 
 var readBuffers = sync.Pool{New: func() any { return new([loopRead]byte) }}
 
-// send queues a frame. l.mu is held.
+// send queues a frame, and has it written. l.mu is held.
 func (l *Link) send(f frame) {
-	switch first := l.queue.len() == 0; {
-	case l.err != nil:
-	case !l.queue.add(f, len(l.streams)):
+	if l.enqueue(f); l.err == nil && !l.queue.due {
+		if l.queue.due = true; l.writing == nil {
+			l.schedule()
+		}
+	}
+}
+
+func (l *Link) enqueue(f frame) {
+	if l.err == nil && !l.queue.add(f, len(l.streams)) {
 		l.end(errOverflow)
-	case first && l.writing == nil:
-		l.schedule()
 	}
 }
 
@@ -103,28 +107,43 @@ func (l *Link) readFrames() {
 // loop is a link's I/O on an event loop.
 type loop struct {
 	link     *Link
-	tls      *tlsconn.Conn
+	tls      *tlsconn.Conn // nil: the link is not encrypted
+	io       nonblocking   // tls, or else socket
 	socket   *poller.Conn
 	flush    poller.Task // write, allocated once
 	counting atomic.Bool // the task of countSilence has yet to run
 }
 
+type nonblocking interface {
+	ReadNow(b []byte) (int, error)
+	WriteNow(b []byte) (int, error)
+}
+
+// rebindable is a tlsconn.Conn, or a connection that passes its bytes to its socket unchanged.
+type rebindable interface {
+	Socket() net.Conn
+	Rebind(net.Conn)
+}
+
 // newLoop moves a link's socket to p. It returns nil if that is not possible.
 func newLoop(l *Link, p *poller.Poller) *loop {
-	t, ok := l.nc.(*tlsconn.Conn)
+	t, ok := l.nc.(rebindable)
 	if !ok || p == nil {
 		return nil
 	}
-	tcp, ok := t.Socket().(*net.TCPConn)
+	nc, ok := t.Socket().(poller.Watchable)
 	if !ok {
 		return nil
 	}
-	o := &loop{link: l, tls: t}
-	socket, err := p.Watch(tcp, poller.Task(o.read))
+	o := &loop{link: l}
+	socket, err := p.Watch(nc, poller.Task(o.read))
 	if err != nil {
 		return nil
 	}
-	o.socket, o.flush = socket, o.write
+	o.socket, o.io, o.flush = socket, socket, o.write
+	if o.tls, ok = l.nc.(*tlsconn.Conn); ok {
+		o.io = o.tls
+	}
 	t.Rebind(socket)
 	return o
 }
@@ -132,9 +151,9 @@ func newLoop(l *Link, p *poller.Poller) *loop {
 func (o *loop) read() {
 	b := readBuffers.Get().(*[loopRead]byte)
 	defer readBuffers.Put(b)
-	switch n, err := o.tls.ReadNow(b[:]); {
+	switch n, err := o.io.ReadNow(b[:]); {
 	case err != poller.ErrNothing && !o.link.receive(b[:n], err):
-	case o.tls.Buffered():
+	case o.tls != nil && o.tls.Buffered():
 		o.socket.Post() // the socket will not report what TLS has already read
 	default:
 		o.socket.Park()
@@ -143,7 +162,7 @@ func (o *loop) read() {
 
 func (o *loop) write() {
 	if b := o.link.beginWrite(false); b != nil {
-		n, _ := o.tls.WriteNow(b) // an error recurs when the rest is written
+		n, _ := o.io.WriteNow(b) // an error recurs when the rest is written
 		o.link.endWrite(b[n:])
 	}
 }

@@ -52,7 +52,7 @@ type Link struct {
 	err     error
 }
 
-// New takes over nc. Run must follow. p may be nil, and is only used for a tlsconn.Conn over TCP. accept is nil for the
+// New takes over nc. Run must follow. p may be nil, and is only used for a rebindable connection. accept is nil for the
 // dialer. It is called with each new stream, and must not block; a first write of up to 4 KiB does not.
 func New(nc net.Conn, p *poller.Poller, accept func(*Stream)) *Link {
 	l := &Link{nc: nc, accept: accept, streams: map[uint32]*socket{}, wake: make(chan struct{}, 1), done: make(chan struct{})}
@@ -124,14 +124,23 @@ func (l *Link) addSilence() {
 func (l *Link) Abort() { l.fail(errClosed) }
 
 // Open returns a new stream, without waiting for the peer.
-func (l *Link) Open() (*Stream, error) {
+func (l *Link) Open() (*Stream, error) { return l.open(false) }
+
+// OpenToWrite is Open for a caller that writes at once. The peer is woken only once, for both.
+func (l *Link) OpenToWrite() (*Stream, error) { return l.open(true) }
+
+func (l *Link) open(withNextFrame bool) (*Stream, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.err != nil {
 		return nil, l.err
 	}
 	s := l.add(l.lastID + 1)
-	l.send(frame{kind: kindOpen, stream: l.lastID})
+	if f := (frame{kind: kindOpen, stream: l.lastID}); withNextFrame {
+		l.enqueue(f)
+	} else {
+		l.send(f)
+	}
 	return s, nil
 }
 

@@ -10,12 +10,14 @@ import (
 	"net"
 	"os"
 	"sync"
+	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/redoubtdb/redoubt/internal/test/bubble"
 	"github.com/redoubtdb/redoubt/node/internal/forward/channel"
+	"github.com/redoubtdb/redoubt/node/internal/iobuf"
 	"github.com/redoubtdb/redoubt/node/internal/netio/poller"
 	"github.com/redoubtdb/redoubt/node/internal/netio/tlsconn"
 )
@@ -103,6 +105,20 @@ func overLoops(t *testing.T) *pair {
 	return connect(t, near, far, startLoop(t), startLoop(t))
 }
 
+// overUnix is overLoops for a local link.
+func overUnix(t *testing.T) *pair {
+	fds, err := syscall.Socketpair(syscall.AF_UNIX, syscall.SOCK_STREAM, 0)
+	must(t, err)
+	end := func(fd int) net.Conn {
+		f := os.NewFile(uintptr(fd), "")
+		nc, err := net.FileConn(f)
+		must(t, err, f.Close())
+		must(t, nc.(*net.UnixConn).SetWriteBuffer(16<<10))
+		return &channel.Local{Conn: nc}
+	}
+	return connect(t, end(fds[0]), end(fds[1]), startLoop(t), startLoop(t))
+}
+
 func open(t *testing.T, l *Link) *Stream {
 	s, err := l.Open()
 	must(t, err)
@@ -181,12 +197,14 @@ func exchange(p *pair, seed uint64) {
 }
 
 func TestStreamsAreIntactAndIndependent(t *testing.T) {
+	iobuf.Poison()
 	seeds := uint64(12)
 	if testing.Short() {
 		seeds = 2
 	}
 	for seed := range seeds {
 		t.Run(fmt.Sprint("loops,seed=", seed), func(t *testing.T) { exchange(overLoops(t), seed) })
+		t.Run(fmt.Sprint("unix,seed=", seed), func(t *testing.T) { exchange(overUnix(t), seed) })
 		t.Run(fmt.Sprint("goroutines,seed=", seed), func(t *testing.T) {
 			bubble.Test(t, func(t *testing.T) {
 				began := time.Now()

@@ -16,6 +16,7 @@ var batches = sync.Pool{New: func() any { return new([]byte) }}
 // queue is the frames for a link's next write.
 type queue struct {
 	batch   *[]byte   // nil: it is empty
+	due     bool      // its write is scheduled, or follows the one in progress
 	number  uint64    // of the batch
 	streams int       // the most that the link has had during the batch
 	waiting []*socket // for the next batch

@@ -5,7 +5,6 @@ import (
 	"cmp"
 	"fmt"
 	"net"
-	"sync"
 	"syscall"
 
 	"github.com/redoubtdb/redoubt/node/internal/netio/poller"
@@ -14,11 +13,11 @@ import (
 // StreamMemory is the size of an idle stream's structures, without its poller.Conn.
 const StreamMemory = 256
 
+// shortLine bounds LineLength.
+const shortLine = 1 << 10
+
 // errClosedByPeer is what a socket would return for a write.
 var errClosedByPeer = fmt.Errorf("mux: the peer has closed the stream: %w", syscall.EPIPE)
-
-// inputs are shared, so that a stream has no buffer while it has nothing to read.
-var inputs = sync.Pool{New: func() any { return new(bytes.Buffer) }}
 
 // Stream is one connection on a link. One goroutine at a time may read, and one may write. It must be closed, also
 // after its link has ended.
@@ -29,6 +28,14 @@ type Stream struct {
 
 // Carrier returns the link's connection, which identifies the peer.
 func (s *Stream) Carrier() net.Conn { return s.state.link.nc }
+
+// LineLength returns the length of the next line with its line feed, if that is short and has arrived, and otherwise 0.
+func (s *Stream) LineLength() int {
+	s.state.link.mu.Lock()
+	defer s.state.link.mu.Unlock()
+	b := s.state.input.unread()
+	return bytes.IndexByte(b[:min(len(b), shortLine)], '\n') + 1
+}
 
 // Write implements net.Conn. After an error, including a timeout, all further writes and CloseWrite fail. So the peer
 // never takes a truncated stream for a complete one.
@@ -48,7 +55,7 @@ type socket struct {
 	conn *poller.Conn
 	id   uint32
 
-	input    *bytes.Buffer // nil: it is empty
+	input    input
 	window   window
 	complete bool  // the peer has called CloseWrite
 	ended    error // why the stream is no longer on the link
@@ -64,20 +71,13 @@ func (s *socket) ReadNow(b []byte) (int, error) {
 	s.link.mu.Lock()
 	defer s.link.mu.Unlock()
 	switch {
-	case s.input != nil:
+	case len(s.input.unread()) > 0:
 	case s.complete:
 		return 0, nil
 	default:
 		return 0, cmp.Or(s.ended, poller.ErrNothing)
 	}
-	n := copy(b, s.input.Next(len(b)))
-	if s.input.Len() == 0 {
-		if s.input.Cap() <= 2*loopRead {
-			s.input.Reset()
-			inputs.Put(s.input)
-		}
-		s.input = nil
-	}
+	n := s.input.take(b)
 	if !s.window.consume(n) {
 		return n, nil
 	}
@@ -127,7 +127,7 @@ func (s *socket) Close() {
 		s.end(net.ErrClosed)
 		s.link.send(frame{kind: kindClose, stream: s.id})
 	}
-	s.input = nil
+	s.input.reset()
 	s.window.resize(minWindow)
 }
 
@@ -142,17 +142,11 @@ func (s *socket) end(why error) {
 func (s *socket) receive(f frame) error {
 	switch f.kind {
 	case kindData:
-		used := s.window.read + f.size
-		if s.input != nil {
-			used += s.input.Len()
-		}
+		used := s.window.read + len(s.input.unread()) + f.size
 		if s.complete || used > s.window.size {
 			return fmt.Errorf("%w: data without credit", errProtocol)
 		}
-		if s.input == nil {
-			s.input = inputs.Get().(*bytes.Buffer)
-		}
-		s.input.Write(f.data)
+		s.input.add(f.data)
 		s.link.sharing.note(s.id)
 		s.conn.Notify(true, false, false)
 	case kindCredit:

@@ -9,13 +9,14 @@ import (
 
 	"github.com/redoubtdb/redoubt/node/internal/forward/channel"
 	"github.com/redoubtdb/redoubt/node/internal/forward/mux"
+	"github.com/redoubtdb/redoubt/node/internal/iobuf"
 	"github.com/redoubtdb/redoubt/node/internal/netio/poller"
 	"github.com/redoubtdb/redoubt/node/internal/netio/tlsconn"
 )
 
 // Waking a goroutine for each request and each reply costs more than copying them. So each of a conversation's two
 // goroutines lends its connection to an event loop, and sleeps. The loop copies what it can without blocking. At
-// anything else (a short write, a frame that is partial or holds no replies, an error, a deadline) it returns the
+// anything else (a short write, a partial head, a frame without replies, an error, a deadline) it returns the
 // connection to the goroutine, which handles it as it would without a loop.
 
 const (
@@ -198,14 +199,14 @@ func (r *Relay) link(c *Client, v *conversation, up uplink) *link {
 	return l
 }
 
-// copyRequests has the loop copy from the client. It returns what the node did not accept at once, or the read error.
-// The loop ignores write errors, which recur when the caller writes the rest.
+// copyRequests has the loop copy from the client. It returns what the node did not accept at once, in a buffer from
+// iobuf, or the read error. The loop ignores write errors, which recur when the caller writes the rest.
 func (l *link) copyRequests() (unwritten []byte, err error) {
 	err = l.client.lend(func(b []byte) bool {
 		l.v.says()
 		n, _ := l.up.WriteNow(b)
 		if n < len(b) {
-			unwritten = bytes.Clone(b[n:])
+			unwritten = iobuf.Append(nil, b[n:])
 		}
 		return n == len(b)
 	})
@@ -216,12 +217,13 @@ func (l *link) copyRequests() (unwritten []byte, err error) {
 // start of a frame that the loop cannot handle.
 func (l *link) copyReplies(frames *channel.Frames) error {
 	var unwritten, unread []byte
+	var stream channel.ReplyStream
 	sink := func(b []byte) bool {
-		replies, rest := channel.JoinReplies(b)
+		replies, rest := stream.Join(b)
 		if len(replies) > 0 {
 			if n, _ := l.client.WriteNow(replies); n < len(replies) {
-				unwritten = bytes.Clone(replies[n:])
-			} else {
+				unwritten = iobuf.Append(nil, replies[n:])
+			} else if !stream.InFrame() {
 				l.v.hears()
 			}
 		}
@@ -238,8 +240,10 @@ func (l *link) copyReplies(frames *channel.Frames) error {
 			if _, err := l.client.Write(unwritten); err != nil {
 				return err
 			}
-			unwritten = nil
-			l.v.hears()
+			iobuf.Put(unwritten)
+			if unwritten = nil; !stream.InFrame() {
+				l.v.hears()
+			}
 		}
 	}
 	frames.Unread(unread)

@@ -1,9 +1,9 @@
 package relay
 
 import (
-	"bytes"
 	"net"
 
+	"github.com/redoubtdb/redoubt/node/internal/iobuf"
 	"github.com/redoubtdb/redoubt/node/internal/netio/poller"
 )
 
@@ -40,7 +40,7 @@ func (p port) read(sink func(b []byte) (more bool)) error {
 	}
 }
 
-// offer writes what it can without blocking, and returns a copy of the rest. An error recurs when that is written.
+// offer writes what it can without blocking, and returns the rest in a buffer from iobuf. An error recurs when that is written.
 func (p port) offer(b []byte) []byte {
 	if p.side != nil {
 		n, _ := p.side.WriteNow(b)
@@ -48,7 +48,7 @@ func (p port) offer(b []byte) []byte {
 			return nil
 		}
 	}
-	return bytes.Clone(b)
+	return iobuf.Append(nil, b)
 }
 
 // release takes a client's connection off its loop.

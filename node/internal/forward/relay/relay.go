@@ -32,6 +32,7 @@ import (
 	"github.com/redoubtdb/redoubt/internal/telemetry/insight"
 	"github.com/redoubtdb/redoubt/node/internal/cluster"
 	"github.com/redoubtdb/redoubt/node/internal/forward/channel"
+	"github.com/redoubtdb/redoubt/node/internal/iobuf"
 	"github.com/redoubtdb/redoubt/node/internal/netio/tlsconn"
 )
 
@@ -95,6 +96,8 @@ type Config struct {
 	Reader   bool         // it reaches replicas
 	Cluster  bool         // it reaches any node, in the cluster protocol
 	Identity Dialer
+	// DialLocal is tried before Identity for each shared link. nil: all links use TCP.
+	DialLocal func(ctx context.Context, addr, key string) (*channel.Local, error)
 	// Ports returns where a client reaches the shards. nil: this is not a sidecar for cluster clients.
 	Ports func(*Client) *cluster.Ports
 	// Reopen returns a new Listener after Withdraw. Both must come from Listen. nil: the port is never withdrawn.
@@ -350,8 +353,12 @@ type dialed struct {
 // reach connects to the node that a client has come for, and returns no link if that is this one. resuming, unless
 // it is nil, completes each request.
 //
-// It works in a goroutine of its own. Dialing would double the caller's stack for as long as the client is connected.
+// It works in a goroutine of its own. Dialing would double the caller's stack for as long as the client is connected,
+// unless a TLS handshake has just done so.
 func (r *Relay) reach(ctx context.Context, find func(context.Context) (Target, error), c *Client, resuming func(*channel.Passed)) (link dialed, err error) {
+	if c.TLS && c.State == nil && resuming == nil {
+		return r.dialUntilTaken(ctx, find, c, nil)
+	}
 	var wg sync.WaitGroup
 	wg.Go(func() { link, err = r.dialUntilTaken(ctx, find, c, resuming) })
 	wg.Wait()
@@ -498,7 +505,9 @@ func (r *Relay) say(c *Client, v *conversation, up uplink, l *link) error {
 		b, readErr := read()
 		if len(b) > 0 {
 			v.says()
-			_, err = up.Write(b)
+			if _, err = up.Write(b); l != nil {
+				iobuf.Put(b)
+			}
 		}
 		if errors.Is(readErr, os.ErrDeadlineExceeded) { // see takeBack
 			return err

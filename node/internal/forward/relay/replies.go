@@ -5,6 +5,7 @@ import (
 
 	"github.com/redoubtdb/redoubt/node/internal/forward/channel"
 	"github.com/redoubtdb/redoubt/node/internal/forward/resume"
+	"github.com/redoubtdb/redoubt/node/internal/iobuf"
 )
 
 // readReplies handles a link's frames until the client has moved or must be closed. An error means that the link has
@@ -14,12 +15,9 @@ func (s *resumable) readReplies(l *leg) error {
 	stopped := false
 	mustStop := func() bool { return l.state != nil && !stopped }
 	sink := func(b []byte) bool {
-		if len(l.partial) > 0 {
-			joined := frameBuffers.Get().(*[]byte)
-			defer frameBuffers.Put(joined)
-			b = l.join(joined, b)
-		}
-		if replies := s.receive(l, b); len(replies) > 0 {
+		replies := s.receive(l, b)
+		defer iobuf.Put(replies)
+		if len(replies) > 0 {
 			if unwritten = s.client.offer(replies); len(unwritten) == 0 {
 				s.v.hears()
 			}
@@ -35,6 +33,7 @@ func (s *resumable) readReplies(l *leg) error {
 				l.closing, l.moved = resume.Ended, false
 				return nil
 			}
+			iobuf.Put(unwritten)
 			unwritten = nil
 			s.v.hears()
 		}
@@ -49,25 +48,29 @@ func (s *resumable) readReplies(l *leg) error {
 	return nil
 }
 
-// join returns the partial frame followed by b, in buf. While that frame is incomplete, it keeps b and returns nothing.
-func (l *leg) join(buf *[]byte, b []byte) []byte {
-	if channel.Missing(l.partial) > len(b) {
-		l.partial = append(l.partial, b...)
-		return nil
-	}
-	*buf = append(append((*buf)[:0], l.partial...), b...)
-	return *buf
-}
-
-// receive handles the complete frames at the start of b, keeps the rest, and returns their replies for the client. It
-// overwrites b.
+// receive handles the frames that b completes, and keeps the rest. It returns their replies in a buffer from iobuf.
 func (s *resumable) receive(l *leg, b []byte) (replies []byte) {
-	if len(b) == 0 {
-		return nil
-	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for replies = b[:0]; l.closing == ""; {
+	replies = iobuf.Get(len(l.partial) + len(b))
+	for len(l.partial) > 0 && len(b) > 0 && l.closing == "" {
+		n := min(channel.Missing(l.partial), len(b))
+		l.partial, b = iobuf.Append(l.partial, b[:n]), b[n:]
+		var rest []byte
+		if replies, rest = s.handleAll(l, replies, l.partial); len(rest) == 0 {
+			iobuf.Put(l.partial)
+			l.partial = nil
+		}
+	}
+	replies, b = s.handleAll(l, replies, b)
+	l.partial = iobuf.Append(l.partial, b)
+	s.charged = s.r.cfg.Resumptions.charge(&s.ledger, s.charged)
+	return replies
+}
+
+// handleAll handles the complete frames at the start of b, and appends their replies. s.mu is held.
+func (s *resumable) handleAll(l *leg, replies, b []byte) (_, rest []byte) {
+	for l.closing == "" {
 		f, n, err := channel.ParseFrame(b)
 		if err != nil {
 			l.closing = resume.Protocol
@@ -79,11 +82,7 @@ func (s *resumable) receive(l *leg, b []byte) (replies []byte) {
 		fresh, l.closing = s.handle(l, f)
 		replies, b = append(replies, fresh...), b[n:]
 	}
-	if l.partial = append(l.partial[:0], b...); len(b) == 0 {
-		l.partial = nil
-	}
-	s.charged = s.r.cfg.Resumptions.charge(&s.ledger, s.charged)
-	return replies
+	return replies, b
 }
 
 // handle returns what a frame has for the client, and why the link ends with it. s.mu is held.

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/node/internal/forward/channel"
+	"github.com/redoubtdb/redoubt/node/internal/iobuf"
 )
 
 // frameBuffers are shared, so that a connection has none between requests.
@@ -49,6 +50,7 @@ func (s *resumable) readRequests() {
 		if len(unwritten) > 0 {
 			<-l.resent
 			_, _ = l.port.Write(unwritten)
+			iobuf.Put(unwritten)
 		}
 		l, unwritten = nil, nil
 	}
@@ -89,7 +91,7 @@ func (s *resumable) send(b []byte) (l *leg, unwritten []byte) {
 	defer frameBuffers.Put(frames)
 	*frames = channel.AppendRequests((*frames)[:0], acked, b)
 	if !l.flushed() {
-		return l, slices.Clone(*frames)
+		return l, iobuf.Append(nil, *frames)
 	}
 	return l, l.port.offer(*frames)
 }

@@ -16,6 +16,7 @@ import (
 
 	"github.com/redoubtdb/redoubt/node/internal/forward/channel"
 	"github.com/redoubtdb/redoubt/node/internal/forward/resume"
+	"github.com/redoubtdb/redoubt/node/internal/iobuf"
 	"github.com/redoubtdb/redoubt/node/internal/netio/tlsconn"
 )
 
@@ -194,12 +195,13 @@ func TestResumptionThroughRepeatedCrashes(t *testing.T) {
 }
 
 func TestFramesArriveInPiecesOfAnySize(t *testing.T) {
+	iobuf.Poison()
 	frames := unconfirmed("one ") + token("t") + unconfirmed("two ") + unconfirmed("three")
 	for size := 1; size <= len(frames); size++ {
 		s, l := &resumable{r: &Relay{cfg: Config{Resumptions: NewResumptions(nil)}}}, &leg{}
-		var got, joined []byte
+		var got []byte
 		for b := range slices.Chunk([]byte(frames), size) {
-			got = append(got, s.receive(l, l.join(&joined, b))...)
+			got = append(got, s.receive(l, b)...)
 		}
 		if string(got) != "one two three" || l.partial != nil || l.closing != "" {
 			t.Errorf("pieces of %d bytes: got %q, kept %q, closed for %q", size, got, l.partial, l.closing)

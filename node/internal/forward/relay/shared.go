@@ -82,17 +82,21 @@ func (r *Relay) dial(ctx context.Context, to *upstream, lane int, p channel.Pass
 	connect := func(ctx context.Context) (uplink, error) { return r.cfg.Identity.DialForLoop(ctx, to.Addr, to.Key) }
 	link, try, first := to.lanes[lane].choose()
 	if first {
-		offer := p
-		offer.Shared = true
-		own, mode, err := r.negotiate(ctx, to, connect, offer, func() bool { return false })
-		if mode == channel.Shared {
-			link = r.share(own, lane)
+		var own dialed
+		var err error
+		if link = r.shareLocally(ctx, to, lane); link == nil {
+			offer := p
+			offer.Shared = true
+			var mode channel.Mode
+			if own, mode, err = r.negotiate(ctx, to, connect, offer, func() bool { return false }); mode == channel.Shared {
+				link = r.share(own.up, to, lane)
+			}
 		}
 		if to.lanes[lane].settle(link, err); link == nil {
 			return own, err
 		}
 	} else if try != nil {
-		<-try.done // within dialFor
+		<-try.done // within dialFor for each kind of link
 		if link = try.link; try.err != nil {
 			return dialed{}, try.err
 		}
@@ -100,7 +104,7 @@ func (r *Relay) dial(ctx context.Context, to *upstream, lane int, p channel.Pass
 	alive := func() bool { return time.Since(to.answered.last()) < dialFor }
 	if link != nil {
 		alive = link.Usable
-		connect = func(context.Context) (uplink, error) { return link.Open() }
+		connect = func(context.Context) (uplink, error) { return link.OpenToWrite() }
 	}
 	// A busy primary has no substitute, and asking again would add to its load.
 	d, _, err := r.negotiate(ctx, to, connect, p, func() bool { return to.Epoch > 0 && alive() })
@@ -110,14 +114,30 @@ func (r *Relay) dial(ctx context.Context, to *upstream, lane int, p channel.Pass
 	return d, err
 }
 
+// shareLocally returns a local link, or nil if the node is to be reached over TCP.
+func (r *Relay) shareLocally(ctx context.Context, to *upstream, lane int) *mux.Link {
+	if r.cfg.DialLocal == nil {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, dialFor+r.cfg.slack)
+	defer cancel()
+	defer context.AfterFunc(to.ctx, cancel)()
+	nc, err := r.cfg.DialLocal(ctx, to.Addr, to.Key)
+	if err != nil {
+		r.cfg.Logger.Debug("there is no local link to a node, using TCP", "node", to.Addr, "err", err)
+		return nil
+	}
+	return r.share(nc, to, lane)
+}
+
 // share runs a multiplexer over a link.
-func (r *Relay) share(d dialed, lane int) *mux.Link {
-	link := mux.New(d.up, r.pollerFor(d.up, lane), nil)
+func (r *Relay) share(nc net.Conn, to *upstream, lane int) *mux.Link {
+	link := mux.New(nc, r.pollerFor(nc, lane), nil)
 	link.KeepAlive(true)
-	r.wg.Go(func() { r.closeIfStalled(link, d.to) })
+	r.wg.Go(func() { r.closeIfStalled(link, to) })
 	r.wg.Go(func() {
-		if err := link.Run(d.to.ctx); errors.Is(err, mux.ErrSilent) {
-			r.cfg.Logger.Warn("closed a link for forwarded clients that had no heartbeat", "node", d.to.Addr)
+		if err := link.Run(to.ctx); errors.Is(err, mux.ErrSilent) {
+			r.cfg.Logger.Warn("closed a link for forwarded clients that had no heartbeat", "node", to.Addr)
 		}
 	})
 	return link
@@ -125,7 +145,7 @@ func (r *Relay) share(d dialed, lane int) *mux.Link {
 
 // pollerFor returns the poller of a lane, or nil if goroutines must serve nc.
 func (r *Relay) pollerFor(nc net.Conn, lane int) *poller.Poller {
-	if r.cfg.NoLoops || socketOf(nc) == nil {
+	if _, local := nc.(*channel.Local); r.cfg.NoLoops || !local && socketOf(nc) == nil {
 		return nil
 	}
 	p, err := r.loops.of(lane)

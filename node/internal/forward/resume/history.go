@@ -2,15 +2,18 @@ package resume
 
 import (
 	"bytes"
-	"sync"
+	"slices"
+
+	"github.com/redoubtdb/redoubt/node/internal/iobuf"
 )
 
-const blockSize = 8 << 10
+const (
+	blockSize = 8 << 10
+	// idleBlocks is the longest list of blocks that an empty history keeps.
+	idleBlocks = 16
+)
 
-// blocks are shared, so that a large reply leaves no garbage.
-var blocks = sync.Pool{New: func() any { return new([blockSize]byte) }}
-
-// history is the tail of a byte stream that is only compared. Unlike a window, it is not copied as it grows.
+// history is the tail of a byte stream. Its blocks are pooled, so it leaves no garbage, and is not copied as it grows.
 type history struct {
 	blocks [][]byte // all but the last have blockSize bytes
 	dead   int      // bytes at the start of the first that were trimmed
@@ -22,25 +25,28 @@ func (h *history) memory() int {
 	if len(h.blocks) == 0 {
 		return 0
 	}
-	return cap(h.blocks[0]) + (len(h.blocks)-1)*blockSize
+	return cap(h.blocks[len(h.blocks)-1]) + (len(h.blocks)-1)*blockSize
 }
 
 func (h *history) add(b []byte) {
 	h.size, h.end = h.size+len(b), h.end+uint64(len(b))
 	for len(b) > 0 {
-		if n := len(h.blocks); n == 0 {
-			h.blocks = [][]byte{nil} // most replies are small
-		} else if len(h.blocks[n-1]) == blockSize {
-			h.blocks = append(h.blocks, blocks.Get().(*[blockSize]byte)[:0])
+		if n := len(h.blocks); n == 0 || len(h.blocks[n-1]) == blockSize {
+			h.blocks = append(h.blocks, nil)
 		}
 		last := &h.blocks[len(h.blocks)-1]
 		n := min(len(b), blockSize-len(*last))
-		*last, b = append(*last, b[:n]...), b[n:]
+		*last, b = iobuf.Append(*last, b[:n]), b[n:]
 	}
 }
 
 // has reports whether the history has the stream from an offset on.
 func (h *history) has(offset uint64) bool { return offset <= h.end && h.end-offset <= uint64(h.size) }
+
+// from returns a copy of the stream from an offset on, which the history must have.
+func (h *history) from(offset uint64) []byte {
+	return slices.Concat(h.blocks...)[h.dead+h.size-int(h.end-offset):]
+}
 
 // equal compares b with the stream at an offset. The history must have all of those bytes.
 func (h *history) equal(offset uint64, b []byte) bool {
@@ -62,14 +68,12 @@ func (h *history) trim(offset uint64) {
 	}
 	left := int(h.end - offset)
 	h.dead, h.size = h.dead+h.size-left, left
-	for len(h.blocks) > 0 && h.dead >= len(h.blocks[0]) {
-		first := h.blocks[0]
-		h.blocks[0], h.blocks, h.dead = nil, h.blocks[1:], h.dead-len(first)
-		if cap(first) == blockSize {
-			blocks.Put((*[blockSize]byte)(first[:blockSize]))
-		}
+	n := 0
+	for ; n < len(h.blocks) && h.dead >= len(h.blocks[n]); n++ {
+		h.dead -= len(h.blocks[n])
+		iobuf.Put(h.blocks[n])
 	}
-	if left == 0 {
+	if h.blocks = slices.Delete(h.blocks, 0, n); left == 0 && cap(h.blocks) > idleBlocks {
 		h.blocks = nil
 	}
 }

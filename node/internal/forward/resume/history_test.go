@@ -4,10 +4,13 @@ import (
 	"bytes"
 	"math/rand/v2"
 	"testing"
+
+	"github.com/redoubtdb/redoubt/node/internal/iobuf"
 )
 
 // Two histories exchange their blocks through the pool.
 func TestHistoryMatchesItsStream(t *testing.T) {
+	iobuf.Poison()
 	source := rand.NewChaCha8([32]byte{})
 	rng := rand.New(source)
 	var histories [2]history
@@ -30,7 +33,7 @@ func TestHistoryMatchesItsStream(t *testing.T) {
 		}
 		size := len(*tail)
 		start := h.end - uint64(size)
-		if !h.has(start) || h.has(start-1) || h.has(h.end+1) || !h.equal(start, *tail) {
+		if !h.has(start) || h.has(start-1) || h.has(h.end+1) || !h.equal(start, *tail) || !bytes.Equal(h.from(start), *tail) {
 			t.Fatalf("step %d: it does not have exactly the last %d bytes", step, size)
 		}
 		if m := h.memory(); m < size || m > size+3*blockSize || size == 0 && m > 0 {

@@ -13,7 +13,7 @@ type Ledger struct {
 	token  []byte  // in force at that point; nil: not resumable
 	pinned Reason  // why there is no token
 
-	requests window  // from the client
+	requests history // from the client
 	replies  history // delivered to the client
 	sent     uint64  // end of the requests that any link was given
 	finished bool
@@ -104,18 +104,16 @@ func (l *Ledger) compare(b []byte) ([]byte, Reason) {
 	return b[n:], ""
 }
 
-// Begin opens the link after its first confirmation, and returns the requests to send first. They are valid until the
-// next call of a method.
+// Begin opens the link after its first confirmation, and returns the requests to send first.
 func (l *Ledger) Begin() ([]byte, Reason) {
-	backlog, ok := l.requests.from(l.at.In)
 	switch {
 	case l.finished:
 		return nil, ClientGone
-	case !ok:
+	case !l.requests.has(l.at.In):
 		return nil, TooLarge
 	}
 	l.open, l.sent = true, l.requests.end
-	return backlog, ""
+	return l.requests.from(l.at.In), ""
 }
 
 // Movable reports whether a planned move may give the connection a new identity. The next primary would repeat whatever
@@ -126,7 +124,6 @@ func (l *Ledger) Movable() bool { return l.open && l.heard == l.replies.end }
 func (l *Ledger) Break() (Request, Reason) {
 	wasOpen := l.open
 	l.open, l.heard, l.staged = false, l.at.Out, nil
-	_, hasRequests := l.requests.from(l.at.In)
 	switch {
 	case l.finished && wasOpen:
 		return Request{}, Ended
@@ -136,24 +133,24 @@ func (l *Ledger) Break() (Request, Reason) {
 		return Request{}, l.pinned
 	case l.token == nil:
 		return Request{}, SessionState
-	case !l.replies.has(l.at.Out) || !hasRequests:
+	case !l.replies.has(l.at.Out) || !l.requests.has(l.at.In):
 		return Request{}, TooLarge
 	}
 	return Request{Token: l.token, At: l.at, Sent: l.sent}, ""
 }
 
 // Kept is the number of unconfirmed bytes that the ledger holds.
-func (l *Ledger) Kept() int { return l.requests.len() + l.replies.size }
+func (l *Ledger) Kept() int { return l.requests.size + l.replies.size }
 
 // Memory is the size of the ledger's buffers.
 func (l *Ledger) Memory() int {
-	return cap(l.requests.buf) + l.replies.memory() + cap(l.token) + cap(l.staged)
+	return l.requests.memory() + l.replies.memory() + cap(l.token) + cap(l.staged)
 }
 
 // Forget drops the unconfirmed bytes, and the token too if more than limit bytes of memory would remain. The connection
 // is resumable again once the primary has confirmed those bytes, or replaced that token.
 func (l *Ledger) Forget(limit int) {
-	l.requests = window{end: l.requests.end}
+	l.requests.trim(l.requests.end)
 	l.replies.trim(l.replies.end)
 	if l.Memory() > limit {
 		l.Pin(TooLarge)

@@ -96,9 +96,11 @@ func (w world) clone() *world {
 	for _, l := range []*link{&w.link, &w.old} {
 		l.inbox, l.outbox = slices.Clone(l.inbox), slices.Clone(l.outbox)
 	}
-	w.ledger.requests.buf, w.ledger.replies.blocks = slices.Clone(w.ledger.requests.buf), slices.Clone(w.ledger.replies.blocks)
-	for i, b := range w.ledger.replies.blocks {
-		w.ledger.replies.blocks[i] = slices.Clone(b)
+	for _, h := range []*history{&w.ledger.requests, &w.ledger.replies} {
+		h.blocks = slices.Clone(h.blocks)
+		for i, b := range h.blocks {
+			h.blocks[i] = slices.Clone(b)
+		}
 	}
 	return &w
 }
@@ -286,7 +288,7 @@ func (w *world) faults(sc *scenario) []event {
 		{"break the link", w.breaks > 0 && w.link.alive, func(w *world) { w.breaks--; w.giveUp() }},
 		{"refresh the token", w.refreshes > 0 && w.link.alive, func(w *world) { w.refreshes--; w.issue("") }},
 		{"fall quiet", w.silences > 0 && w.ledger.Open(), func(w *world) { w.silences--; w.quiet = true }},
-		{"overflow", w.overflows > 0, func(w *world) { w.overflows--; w.ledger.Forget(idleCapacity) }},
+		{"overflow", w.overflows > 0, func(w *world) { w.overflows--; w.ledger.Forget(1 << 10) }},
 		{"hang up", w.hangUps > 0, func(w *world) { w.hangUps--; w.release(); w.hungUp = true; w.ledger.Finish() }},
 		{"expire", w.expiries > 0, func(w *world) {
 			w.expiries--

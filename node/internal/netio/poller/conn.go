@@ -14,7 +14,7 @@ import (
 	"github.com/redoubtdb/redoubt/node/internal/netio/lazycond"
 )
 
-// Conn is a TCP connection that a Poller watches, or a virtual one.
+// Conn is a TCP or Unix connection that a Poller watches, or a virtual one.
 type Conn struct {
 	p     *Poller
 	fd    int
@@ -213,7 +213,7 @@ func (c *Conn) WriteNow(b []byte) (int, error) {
 func (c *Conn) Write(b []byte) (int, error) {
 	c.writing.Lock()
 	defer c.writing.Unlock()
-	done := 0
+	done, asked := 0, false
 	for {
 		if c.late(&c.writeBy) {
 			return done, os.ErrDeadlineExceeded
@@ -225,11 +225,26 @@ func (c *Conn) Write(b []byte) (int, error) {
 		if n > 0 {
 			continue // the system tells of room only once it has said that there is none
 		}
+		if c.overUnix() && !asked {
+			asked = true
+			c.reportRoom(true)
+			defer c.reportRoom(false)
+		}
 		c.mu.Lock()
 		for !c.writable && !c.writeBy.passed && c.use.Load()&ended == 0 {
 			c.changed.Wait(&c.mu)
 		}
 		c.mu.Unlock()
+	}
+}
+
+func (c *Conn) overUnix() bool { return c.peer == unixAddr && c.fd >= 0 }
+
+// reportRoom is for Unix sockets. Unlike TCP, they would wake the loop whenever the peer has read something.
+func (c *Conn) reportRoom(on bool) {
+	if c.enter() {
+		defer c.leave()
+		c.p.events.change(c.fd, c.turn, on)
 	}
 }
 
@@ -277,8 +292,14 @@ func (c *Conn) LocalAddr() net.Addr { return net.TCPAddrFromAddrPort(c.local.Val
 // RemoteAddr implements net.Conn.
 func (c *Conn) RemoteAddr() net.Addr { return net.TCPAddrFromAddrPort(c.peer) }
 
+// unixAddr stands for either end of a Unix socket.
+var unixAddr = netip.MustParseAddrPort("127.0.0.1:0")
+
 // compact is an address in a third of the memory.
 func compact(a net.Addr) netip.AddrPort {
+	if _, ok := a.(*net.UnixAddr); ok {
+		return unixAddr
+	}
 	tcp, _ := a.(*net.TCPAddr)
 	return tcp.AddrPort()
 }

@@ -2,7 +2,6 @@ package poller
 
 import (
 	"errors"
-	"net"
 	"os"
 	"syscall"
 	"unsafe"
@@ -26,17 +25,31 @@ func (e *events) open() error {
 		return errors.Join(os.NewSyscallError("eventfd", err), unix.Close(e.epoll))
 	}
 	// Each write to it is a change: it need not be read.
-	return e.control(e.wake, -1, unix.EPOLLIN|unix.EPOLLET)
+	return e.control(unix.EPOLL_CTL_ADD, e.wake, -1, unix.EPOLLIN|unix.EPOLLET)
 }
 
 func (e *events) close() error { return errors.Join(unix.Close(e.epoll), unix.Close(e.wake)) }
 
-func (e *events) control(fd int, turn int32, what uint32) error {
-	return os.NewSyscallError("epoll_ctl", unix.EpollCtl(e.epoll, unix.EPOLL_CTL_ADD, fd, &unix.EpollEvent{Events: what, Fd: int32(fd), Pad: turn}))
+func (e *events) control(op, fd int, turn int32, what uint32) error {
+	return os.NewSyscallError("epoll_ctl", unix.EpollCtl(e.epoll, op, fd, &unix.EpollEvent{Events: what, Fd: int32(fd), Pad: turn}))
 }
 
-func (e *events) add(fd int, turn int32) error {
-	return e.control(fd, turn, unix.EPOLLIN|unix.EPOLLOUT|unix.EPOLLRDHUP|unix.EPOLLET)
+// interest returns the events of a socket, with or without room for writing.
+func interest(room bool) uint32 {
+	const input = unix.EPOLLIN | unix.EPOLLRDHUP | unix.EPOLLET
+	if room {
+		return input | unix.EPOLLOUT
+	}
+	return input
+}
+
+func (e *events) add(fd int, turn int32, room bool) error {
+	return e.control(unix.EPOLL_CTL_ADD, fd, turn, interest(room))
+}
+
+// change cannot fail for a socket that was added. It reports room that the socket already has.
+func (e *events) change(fd int, turn int32, room bool) {
+	_ = e.control(unix.EPOLL_CTL_MOD, fd, turn, interest(room))
 }
 
 func (e *events) remove(fd int) { _ = unix.EpollCtl(e.epoll, unix.EPOLL_CTL_DEL, fd, nil) }
@@ -86,7 +99,7 @@ func (e *events) what(i int) (in, out, hungUp bool) {
 }
 
 // take copies the descriptor of a connection, which does not wait and is Go's no more.
-func take(nc *net.TCPConn) (int, error) {
+func take(nc Watchable) (int, error) {
 	raw, err := nc.SyscallConn()
 	if err != nil {
 		return 0, err

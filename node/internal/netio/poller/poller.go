@@ -8,6 +8,7 @@ import (
 	"runtime"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"unique"
 )
 
@@ -40,9 +41,15 @@ func New() (*Poller, error) {
 	return p, nil
 }
 
+// Watchable is a TCP or Unix connection of package net.
+type Watchable interface {
+	net.Conn
+	syscall.Conn
+}
+
 // Watch takes a connection over from package net: nc is closed then, but not if there is an error. Somebody
 // reads it: it is not parked. owner is for those who are told of it by Wait.
-func (p *Poller) Watch(nc *net.TCPConn, owner any) (_ *Conn, err error) {
+func (p *Poller) Watch(nc Watchable, owner any) (_ *Conn, err error) {
 	defer func() {
 		if err == nil {
 			_ = nc.Close() // fails only if it was closed meanwhile, which does not affect the copy
@@ -65,7 +72,7 @@ func (p *Poller) Watch(nc *net.TCPConn, owner any) (_ *Conn, err error) {
 		p.conns = append(p.conns, make([]*Conn, max(64, len(p.conns)))...)
 	}
 	p.conns[fd] = c
-	if err := p.events.add(fd, c.turn); err != nil {
+	if err := p.events.add(fd, c.turn, !c.overUnix()); err != nil {
 		p.conns[fd] = nil
 		closeFD(fd)
 		return nil, err

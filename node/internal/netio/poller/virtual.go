@@ -2,6 +2,7 @@ package poller
 
 import (
 	"net"
+	"sync/atomic"
 	"unique"
 )
 
@@ -18,7 +19,8 @@ type Socket interface {
 // virtual is kept in the place of a Conn's owner, so that TCP connections need no memory for it.
 type virtual struct {
 	Socket
-	owner any
+	owner  any
+	writer atomic.Pointer[Task] // see WhenWritable
 }
 
 func (c *Conn) virtual() *virtual {
@@ -36,6 +38,25 @@ func Virtual(p *Poller, s Socket, local, peer net.Addr) *Conn {
 func (c *Conn) Notify(in, out, hungUp bool) {
 	if c.noted(in, out, hungUp) {
 		c.p.post(c)
+	}
+	if out {
+		c.resumeWriter()
+	}
+}
+
+// WhenWritable has the loop run t once, when a virtual connection has had room or an error since its last WriteNow.
+func (c *Conn) WhenWritable(t Task) {
+	c.virtual().writer.Store(&t)
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.writable {
+		c.resumeWriter()
+	}
+}
+
+func (c *Conn) resumeWriter() {
+	if t := c.virtual().writer.Swap(nil); t != nil {
+		c.p.Do(*t)
 	}
 }
 
