@@ -1,3 +1,6 @@
+// A Multipath TCP listener, Go's default, makes the kernel set up and discard that state for each plain TCP client.
+//go:debug multipathtcp=0
+
 // Command redoubt is a Redis-compatible database that is also the system of
 // record. `redoubt dev` runs a whole cluster in one process, and `redoubt node`
 // runs one node against etcd and object storage. `redoubt help` lists the other
