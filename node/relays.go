@@ -35,6 +35,7 @@ func (n *Node) takesClients(files *tlsfiles.Keeper) server.Nodes {
 	return server.Nodes{
 		Accepting: accepting, Key: n.identity.Key(), Knows: knows, IsNode: isNode, Leads: n.leads, Elected: n.elected.Load, Begin: n.awaitTerm,
 		Report: n.insights.Report, Observes: n.insights.IsObserver, RefusesCluster: n.refusesClusterClient, Fanout: n.mesh.SearchHandler,
+		LocalLinks: n.cfg.Network == nil,
 		Watch: func(ctx context.Context, nc net.Conn, w server.Watch) error {
 			return discovery.Serve(ctx, nc, &n.leader, n.settings.SidecarRelays.Load, func() discovery.View { return sidecarView(n, w) })
 		},

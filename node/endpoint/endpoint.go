@@ -369,7 +369,7 @@ func (c *held) serve(ctx context.Context) (err error) {
 		}
 		cfg := relay.Config{
 			Listener: ln, Reader: p.reader, Cluster: p.cluster, Identity: c.h.identity, Find: p.find, Plain: c.tls.Load() == nil, Logger: c.log,
-			Probe: c.h.identity.Probe,
+			Probe: c.h.identity.Probe, DialLocal: c.h.identity.DialLocal,
 		}
 		if !p.reader && !p.cluster {
 			cfg.FindToResume, cfg.Resumptions = p.find, c.h.resumptions
