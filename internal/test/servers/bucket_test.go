@@ -107,7 +107,7 @@ func TestHeartbeatOutlastsALimitOnVersions(t *testing.T) {
 	contains(t, a.Run(0, "store", "check"), "has passed")
 }
 
-// The manual's costs of an idle installation come from this test.
+// The manual states this cost. Servers that lose their quorum for lack of CPU make more requests.
 func TestIdleInstallationRequests(t *testing.T) {
 	testenv.Exhaustive(t)
 	t.Parallel()

@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/connect"
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/exit"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/flags"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/output"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/usage"
@@ -28,7 +29,7 @@ configuration; 3 the store failed a check.`
 
 // New returns `redoubt store`.
 func New() *cobra.Command {
-	cmd := usage.Group("store", "Check an object store", "Commands for the bucket as a whole. They need neither etcd nor a cluster.")
+	cmd := usage.Group("store", "Check an object store", "Commands for the bucket as a whole. They need neither etcd nor a cluster.\n\n"+exit.Help)
 	cmd.AddCommand(newCheck())
 	return cmd
 }
