@@ -1,6 +1,6 @@
 # Everything a contributor runs; `make` alone lists it.
 .DEFAULT_GOAL := help
-.PHONY: help tools build check vulncheck test ci test-all test-changed thresholds quick soak leaks operator migration faults crashes failover pauses reconnects hostile compat frameworks fuzz bench kube aws stores dist test-dist test-hosts test-arm64 walk clean
+.PHONY: help tools build check vulncheck test ci test-all test-changed thresholds quick soak leaks operator migration faults crashes failover pauses reconnects hostile compat frameworks fuzz bench performance kube aws stores dist test-dist test-hosts test-arm64 walk clean
 
 # Options of the targets below.
 N ?= $(if $(filter compat,$(MAKECMDGOALS)),1000,200)
@@ -13,8 +13,8 @@ flag = $(if $($(2)),-$(1) $($(2)))
 
 # These build as a release does; internal/base/timerslack works only without cgo. As a prerequisite of ci or test-all,
 # test inherits the settings, so that nothing is compiled twice and the build cache serves every clone.
-build ci test-all test-changed thresholds bench faults crashes failover reconnects soak leaks operator migration aws stores test-dist: export CGO_ENABLED = 0
-build ci test-all test-changed thresholds bench faults crashes failover reconnects soak leaks operator migration aws stores test-dist: export GOFLAGS += -trimpath
+build ci test-all test-changed thresholds bench performance faults crashes failover reconnects soak leaks operator migration aws stores test-dist: export CGO_ENABLED = 0
+build ci test-all test-changed thresholds bench performance faults crashes failover reconnects soak leaks operator migration aws stores test-dist: export GOFLAGS += -trimpath
 
 help: ## this list
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-12s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -97,6 +97,9 @@ fuzz: ## every fuzz target for TIME each (TIME=30s)
 bench: tools build ## write latency across zones, and throughput against Redis and Valkey (ARGS="-ops zones"; go run ./bench -h); without ARGS, also make thresholds
 	@go run ./bench $(ARGS)
 	@$(if $(ARGS),,scripts/test thresholds >&2)
+
+performance: tools build ## as root on an idle machine: measure and rewrite the results in performance.md and the README
+	@go run ./bench -manual $(ARGS)
 
 thresholds: ## check the thresholds on measured memory, CPU time and traffic; needs an idle machine
 	@scripts/test thresholds
