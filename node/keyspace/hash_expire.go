@@ -153,7 +153,9 @@ func (h *Hash) timePacked(i int, at int64) {
 		h.times = &fieldTimes{}
 	}
 	t := h.times
-	t.packed = slices.Grow(t.packed, h.Len()-len(t.packed))
+	if n := h.Len(); n > cap(t.packed) { // as in packedGrow, doubling would waste too much
+		t.packed = append(make([]int64, 0, allocSize(8*(n+n/8))/8), t.packed...)
+	}
 	for len(t.packed) < h.Len() {
 		t.packed = append(t.packed, NoExpire)
 	}

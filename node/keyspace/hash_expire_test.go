@@ -1,6 +1,7 @@
 package keyspace
 
 import (
+	"cmp"
 	"maps"
 	"math/rand/v2"
 	"strconv"
@@ -135,5 +136,18 @@ func TestHashWithoutExpiryPaysNothing(t *testing.T) {
 		if h.SetExpire([]byte("1"), NoExpire); ks.MemoryUsed() != memory || ks.Digest() != digest {
 			t.Errorf("%d fields: an expiry has left something behind", n)
 		}
+	}
+}
+
+// The deadlines of one millisecond are ordered by address, so they do not always arrive in order.
+func TestNearlyOrderedKeysLeaveLittleRoom(t *testing.T) {
+	const keys, keySize = 10_000, 8
+	var bytes int64
+	o := newOrdered[int64, struct{}](cmp.Compare[int64], &bytes)
+	for i := range int64(keys) {
+		o.set((i+3)^7, struct{}{})
+	}
+	if bytes > keys*keySize*5/4 {
+		t.Errorf("%d keys take %d bytes", keys, bytes)
 	}
 }

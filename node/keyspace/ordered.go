@@ -146,6 +146,9 @@ func (o *ordered[K, V]) split(c int) {
 	upper := append(make([]orderedItem[K, V], 0, orderedChunk), chunk[half:]...)
 	clear(chunk[half:])
 	o.chunks[c] = chunk[:half]
+	if c == len(o.chunks)-1 { // keys that arrive nearly in order, such as deadlines, would leave every chunk half empty
+		o.resize(c, half)
+	}
 	o.insertChunk(c+1, upper)
 }
 
