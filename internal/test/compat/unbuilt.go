@@ -40,7 +40,7 @@ const (
 
 // absentCommands are those that Redoubt is not to have.
 var absentCommands = map[string]string{
-	"save": noFiles, "bgrewriteaof": noFiles, "lastsave": noFiles,
+	"save": noFiles, "bgrewriteaof": noFiles,
 	"sync": noReplication, "psync": noReplication, "replicaof": noReplication, "slaveof": noReplication,
 	"migrate": noMigrate, "shutdown": noShutdown,
 }
