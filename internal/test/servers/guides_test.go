@@ -80,27 +80,27 @@ func TestGuidesToServers(t *testing.T) {
 	g, app := s.newGuideReader("")
 	a, next := s.machines[0], testenv.RedoubtOfVersion(t, t.TempDir(), "v1.11.0")
 
-	app.write(a) // not in the bucket yet
+	app.writeAt(t, *app.options) // not in the bucket yet
 	for _, do := range []func(*machine){func(m *machine) { m.Host.Freeze() }, (*machine).destroyEtcd, func(m *machine) { m.Host.Thaw() }} {
 		for _, m := range s.machines {
 			do(m)
 		}
 	}
 	g.follow("recover-etcd.md", nil)
-	app.write(a)
+	app.writeAt(t, *app.options)
 
 	g.follow("upgrade.md", map[string]func(){"Upgrade each server": func() {
 		for _, m := range s.machines {
 			m.Install(next)
 		}
 	}})
-	app.write(a)
+	app.writeAt(t, *app.options)
 
 	a.Run(0, "cluster", "update", "shop", "--engine-version", "v1.11.0", "--wait") // the new server has only that version
 	s.machines[2].PowerOff()
 	g.servers = append(g.servers, &machine{s.network.NewMachine("d", next), t})
 	g.follow("replace-a-server.md", nil)
-	app.write(a)
+	app.writeAt(t, *app.options)
 }
 
 // Each region has one server, so its cluster has no replica.
@@ -117,12 +117,12 @@ func TestGuideToASecondRegion(t *testing.T) {
 	g, app := s.newGuideReader(oneNode, "standby create", "standby create"+oneNode,
 		"s3://shop-west/prod?region=eu-west-1", westS3.URL("prod")+"?endpoint="+westS3.Endpoint+"&path-style",
 		"s3://bucket/prod?region=us-east-1", s.s3.URL("prod")+"?endpoint="+s.s3.Endpoint+"&path-style")
-	app.write(east)
+	app.writeAt(t, *app.options)
 	g.follow("second-region.md", map[string]func(){"Take over after a disaster": func() {
 		west.PowerOff()
 		westS3.Kill()
 	}})
-	app.write(east)
+	app.writeAt(t, *app.options)
 }
 
 func TestEveryGuideIsFollowed(t *testing.T) {

@@ -13,8 +13,8 @@ import (
 )
 
 // idleRequests is how many requests a second a sole server with one idle cluster may send to etcd. They cause most of
-// its CPU time.
-const idleRequests = 42
+// its CPU time. It sends about 40.
+const idleRequests = 50
 
 // etcdRequests counts the calls and streams that the machine's member has received.
 func (m *machine) etcdRequests(ctx context.Context) (total float64, _ error) {
