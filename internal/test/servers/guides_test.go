@@ -67,7 +67,7 @@ func TestGuideToTerraform(t *testing.T) {
 	must(t, os.MkdirAll(release, 0o755))
 	must(t, os.Symlink(provider, filepath.Join(release, "terraform-provider-redoubt_v1.10.0")))
 	g, _ := s.newGuideReader(oneNode, "per_shard = 1", "per_shard = 0")
-	g.prelude += "PATH=" + filepath.Dir(testenv.Tool(t, "terraform")) + ":$PATH\n"
+	g.prelude += "unset TF_CLI_CONFIG_FILE; PATH=" + filepath.Dir(testenv.Tool(t, "terraform")) + ":$PATH\n"
 	g.follow("terraform.md", nil)
 }
 
