@@ -19,7 +19,7 @@ locals {
     "/usr/local/lib/redoubt/fetch"             = file("${path.module}/../../../aws/modules/machine/files/fetch.sh")
     "/etc/systemd/system/redoubt-boot.service" = file("${path.module}/files/redoubt-boot.service")
 
-    "/etc/systemd/system/redoubt-server.service.d/volume.conf" = "[Unit]\nRequiresMountsFor=/etc/redoubt\n"
+    "/etc/systemd/system/redoubt-server.service.d/volume.conf" = "[Unit]\nRequiresMountsFor=/srv/redoubt /etc/redoubt /var/lib/redoubt-server\n"
 
     # A fixed ID, so that the volume's files have the same owner on the next instance.
     "/etc/sysusers.d/redoubt.conf" = "u redoubt 637 \"Redoubt\" /var/lib/redoubt\n"

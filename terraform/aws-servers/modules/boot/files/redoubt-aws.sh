@@ -31,11 +31,15 @@ put_parameter() {
 		--value "file://$scratch/value" >/dev/null
 }
 
-# add_mount SOURCE TARGET TYPE OPTIONS. With nofail, an instance whose volume is broken still offers a shell.
+# add_mount SOURCE TARGET TYPE OPTIONS writes a mount unit. Only redoubt-server.service requires it, so an instance
+# whose volume is broken still offers a shell. Unlike fstab, a unit also mounts a device in a container.
 add_mount() {
-	mkdir -p "$2"
-	grep -qF " $2 " /etc/fstab || echo "$1 $2 $3 $4,nofail 0 0" >>/etc/fstab
-	mountpoint -q "$2" || { systemctl daemon-reload && mount "$2"; }
+	local unit
+	unit=$(systemd-escape --path --suffix=mount "$2")
+	! mountpoint -q "$2" || return 0
+	printf '[Mount]\nWhat=%s\nWhere=%s\nType=%s\nOptions=%s,nofail\n' "$@" >"/etc/systemd/system/$unit"
+	systemctl daemon-reload
+	systemctl start "$unit"
 }
 
 mount_volume() {
@@ -145,7 +149,7 @@ boot() {
 	else
 		fail "$printed"
 	fi
-	# From now on, fstab and redoubt-server.service start the server, also while SSM is unavailable.
+	# From now on, redoubt-server.service mounts the volume and starts the server, also while SSM is unavailable.
 	sync
 	systemctl disable --quiet redoubt-boot.service
 	echo "redoubt-aws: server $SERVER is set up"
