@@ -12,6 +12,8 @@ import (
 
 	"golang.org/x/oauth2"
 	"golang.org/x/oauth2/clientcredentials"
+
+	"github.com/redoubtdb/redoubt/internal/base/textfile"
 )
 
 const azureResource = "https://storage.azure.com/"
@@ -27,7 +29,7 @@ func Azure(account string, given Given) (Credential, error) {
 		return newSharedKey(AzureKeyVariable, account, inline)
 	}
 	if file := cmp.Or(given.File, os.Getenv(AzureFileVariable)); file != "" {
-		text, err := os.ReadFile(file)
+		text, err := textfile.Read(file)
 		if err != nil {
 			return nil, err
 		}

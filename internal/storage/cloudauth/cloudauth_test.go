@@ -96,3 +96,19 @@ func TestOrderOfCredentials(t *testing.T) {
 		}
 	}
 }
+
+func TestKeyFilesFromWindows(t *testing.T) {
+	saved := func(text string) Given {
+		file := filepath.Join(t.TempDir(), "key")
+		if err := os.WriteFile(file, []byte("\ufeff"+text+"\r\n"), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		return Given{File: file}
+	}
+	if _, err := Azure("shop", saved("AZURE_STORAGE_ACCOUNT=shop\r\nAZURE_STORAGE_KEY=a2V5")); err != nil {
+		t.Error(err)
+	}
+	if _, err := Google(saved(`{"type": "service_account"}`)); err != nil {
+		t.Error(err)
+	}
+}

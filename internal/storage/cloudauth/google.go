@@ -13,6 +13,8 @@ import (
 
 	"golang.org/x/oauth2"
 	"golang.org/x/oauth2/google"
+
+	"github.com/redoubtdb/redoubt/internal/base/textfile"
 )
 
 // googleScope leaves the limits to IAM roles.
@@ -29,7 +31,7 @@ func Google(given Given) (Credential, error) {
 		return googleKey(GoogleKeyVariable, []byte(inline))
 	}
 	if file := cmp.Or(given.File, os.Getenv(GoogleFileVariable), gcloudLogin()); file != "" {
-		text, err := os.ReadFile(file)
+		text, err := textfile.Read(file)
 		if err != nil {
 			return nil, err
 		}

@@ -47,6 +47,9 @@ var (
 
 // Parse reads a URL in one of the Forms. The prefix may be empty.
 func Parse(raw string) (Location, error) {
+	if base, query, _ := strings.Cut(raw, "?"); strings.Contains("&"+query, "&sig=") {
+		return Location{}, fmt.Errorf("%q is followed by a SAS token, which is not supported: use the account's key or an identity", base)
+	}
 	u, err := url.Parse(raw)
 	if err != nil || ServiceOf(raw) == "" || u.Host == "" || u.RawQuery != "" || u.Fragment != "" || u.User != nil {
 		return Location{}, fmt.Errorf("%q is not of the form %s", raw, Forms)

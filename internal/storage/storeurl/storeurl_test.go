@@ -1,6 +1,9 @@
 package storeurl
 
-import "testing"
+import (
+	"strings"
+	"testing"
+)
 
 func TestParse(t *testing.T) {
 	for raw, want := range map[string]Location{
@@ -16,5 +19,11 @@ func TestParse(t *testing.T) {
 		if again, _ := Parse(got.Root() + got.Path); got != want || again != want || (err != nil) != (want == Location{}) {
 			t.Errorf("%s: got %+v, %v", raw, got, err)
 		}
+	}
+}
+
+func TestSASTokenIsNotQuoted(t *testing.T) {
+	if _, err := Parse("azblob://shop/redoubt?sv=1&sig=secret"); err == nil || strings.Contains(err.Error(), "secret") {
+		t.Errorf("got %v", err)
 	}
 }
