@@ -45,6 +45,7 @@ type clientMemory struct {
 	evicted atomic.Uint64
 
 	mu       sync.Mutex    // one eviction at a time
+	warned   time.Time     // when an eviction was last logged
 	notAgain time.Time     // before this there is nothing to evict
 	gone     chan struct{} // closed when a connection has gone; nil: nobody waits
 }
@@ -178,6 +179,9 @@ func (s *Server) evict(wait bool) {
 	}
 	if len(chosen) == 0 {
 		m.notAgain = now.Add(evictPause)
+	} else if now.Sub(m.warned) >= time.Minute {
+		m.warned = now
+		s.log.Warn("evicted the largest clients, because all together exceed maxmemory-clients", "clients", len(chosen), "maxmemory_clients", limit)
 	}
 }
 
