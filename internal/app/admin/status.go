@@ -166,7 +166,7 @@ func (c Cluster) status(ctx context.Context, shards clusterlog.Selection) (*Stat
 	if err != nil {
 		return nil, err
 	}
-	snapshots, storeErr := c.Snapshots.List(ctx)
+	snapshots, storeErr := listUnlessHung(ctx, c.Cluster, storePatience)
 	for _, number := range sharding.layout.Select(shards, nodes) {
 		shard, st := c.Shard(number), sharding.shard(number, nodes)
 		if scrubbed, ok := scrubs.Shards[number]; ok {
