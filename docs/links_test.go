@@ -43,11 +43,11 @@ func TestLinksLeadSomewhere(t *testing.T) {
 			}
 		}
 	}
-	// The Terraform provider has a docs directory of its own, whose pages have lowercase names.
-	const cited = `docs/([A-Z]+|(getting-started|guides|concepts|operating|reference|internals)/[a-z-]+)\.md(#[a-z0-9_-]+)?`
+	// The Terraform provider has a docs directory of its own.
+	const cited = `(provider/)?docs/([A-Z]+|(getting-started|guides|concepts|operating|reference|internals)/[a-z-]+)\.md(#[a-z0-9_-]+)?`
 	for _, found := range grep(t, cited, ":!internal/test/golden/testdata") {
-		file, link, _ := strings.Cut(found, ":docs/")
-		if err := follow(link); err != nil {
+		file, link, _ := strings.Cut(found, ":")
+		if err := follow("../" + link); err != nil {
 			t.Errorf("%s: %v", file, err)
 		}
 	}
