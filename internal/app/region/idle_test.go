@@ -14,7 +14,8 @@ func TestIdlePairMakesBoundedRequests(t *testing.T) {
 		time.Sleep(2 * busyFor) // of virtual time
 		before := count()
 		time.Sleep(minutes * time.Minute)
-		if n := (count() - before) / minutes; n == 0 || n > perMinute {
+		n := (count() - before) / minutes
+		if t.Logf("%d requests a minute", n); n == 0 || n > perMinute {
 			t.Errorf("%d requests a minute, want at most %d", n, perMinute)
 		}
 	})

@@ -11,6 +11,7 @@ import (
 	"github.com/redoubtdb/redoubt/internal/storage/region/pairing"
 	"github.com/redoubtdb/redoubt/internal/storage/region/pairing/fitness"
 	"github.com/redoubtdb/redoubt/internal/storage/region/pairing/pairstore"
+	"github.com/redoubtdb/redoubt/internal/storage/rolling"
 )
 
 const (
@@ -100,6 +101,7 @@ type fetcher struct {
 	*Region
 	record  uint64 // this region's, at the last read
 	fetched time.Time
+	poller  rolling.Poller
 }
 
 func (f *fetcher) step(ctx context.Context) error {
@@ -115,8 +117,12 @@ func (f *fetcher) step(ctx context.Context) error {
 	if err != nil || fit && own.Number == f.record && time.Since(f.fetched) < fetchEvery {
 		return err
 	}
+	if !fit || own.Number != f.record {
+		f.poller = rolling.Poller{} // it lists the keys at once
+	}
+	f.poller.Repeats = int(reportEvery / fetchEvery) // after a move, the copy still stays well within fitness.MaxAge
 	f.record, f.fetched = own.Number, time.Now()
-	report, err := f.other.Report(ctx, own.Peer)
+	report, err := f.other.PollReport(ctx, own.Peer, &f.poller)
 	if report == nil && err == nil && own.Role() == pairing.RoleStandby {
 		report, err = f.lastReportWithFate(ctx, own)
 	}

@@ -60,18 +60,29 @@ func (v objects) current(ctx context.Context, store *s3segments.Store) (string, 
 // Poller reads one value repeatedly, and saves the listing while its last key keeps changing. So it notices a move to
 // another key one call late. The zero value is ready, for one goroutine.
 type Poller struct {
-	key  string
-	body []byte
+	// Repeats is how many calls in a row may find the same value without a listing, for a caller that reads more
+	// often than the value is written. A move is noticed that much later.
+	Repeats int
+
+	key      string
+	body     []byte
+	repeated int
 }
 
 // Read is like the package's Read.
 func (p *Poller) Read(ctx context.Context, store *s3segments.Store, name string) ([]byte, error) {
 	if p.key != "" {
-		if body, err := store.Get(ctx, p.key); err == nil && !bytes.Equal(body, p.body) {
-			p.body = body
+		switch body, err := store.Get(ctx, p.key); {
+		case err != nil:
+		case !bytes.Equal(body, p.body):
+			p.body, p.repeated = body, 0
+			return body, nil
+		case p.repeated < p.Repeats:
+			p.repeated++
 			return body, nil
 		}
 	}
+	p.repeated = 0
 	l, err := listOne(ctx, store, name)
 	if err != nil {
 		return nil, err

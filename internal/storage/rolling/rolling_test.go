@@ -188,3 +188,18 @@ func TestPollerFollowsTheValue(t *testing.T) {
 		b.beat(10, b.writer(), func(ctx context.Context) ([]byte, error) { return p.Read(ctx, b.Store, name) })
 	})
 }
+
+func TestSparingWriterAndPollerFollowMoves(t *testing.T) {
+	withBucket(t, 1000, func(t *testing.T, b *bucket) {
+		write, p := NewWriter(b.Store, name, Options{CountEvery: 24 * time.Hour}).Write, Poller{Repeats: 2}
+		poll := func(ctx context.Context) (body []byte, err error) {
+			for range 1 + p.Repeats {
+				body, err = p.Read(ctx, b.Store, name)
+			}
+			return body, err
+		}
+		b.beat(WritesPerKey+3*overlap, write, b.read, poll)
+		b.beat(WritesPerKey, b.writer(), poll)
+		b.beat(overlap, write, b.read, poll)
+	})
+}

@@ -1,6 +1,7 @@
 package rolling
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"maps"
@@ -35,6 +36,9 @@ type Policy struct {
 type Options struct {
 	Metadata map[string]string
 	Policy   func(context.Context) Policy
+	// CountEvery saves requests for a value that others rarely write. For that long, the Writer trusts its own count
+	// of the writes to a key. It still follows their move to another key within a minute.
+	CountEvery time.Duration
 }
 
 // firstKey is the state of a value's first key.
@@ -58,6 +62,7 @@ type Writer struct {
 	first           firstKey
 	obsolete        []string // once there is another key
 	listed, written time.Time
+	counted         time.Time // when next was read from the bucket
 }
 
 // NewWriter does no I/O. The name is the value's first key, and ends in ".json".
@@ -73,7 +78,7 @@ func (w *Writer) Write(ctx context.Context, body []byte) error {
 	case <-ctx.Done():
 		return context.Cause(ctx)
 	}
-	look := w.next%WritesPerKey == 0 || time.Since(w.listed) >= listEvery || time.Since(w.written) >= maxPause
+	look := w.next%WritesPerKey == 0 || time.Since(w.listed) >= listEvery || time.Since(w.written) >= max(maxPause, w.options.CountEvery)
 	if w.written = (time.Time{}); look {
 		if err := w.locate(ctx); err != nil {
 			return err
@@ -103,6 +108,13 @@ func (w *Writer) locate(ctx context.Context) error {
 		return err
 	}
 	v := l.values[w.name]
+	// An earlier release may have written the first key, so next to another it must always be examined.
+	if sole := v.first.Key == "" || v.newest.Key == ""; sole && time.Since(w.counted) < w.options.CountEvery &&
+		cmp.Or(v.newest.Key, v.first.Key) == keyOf(w.name, w.next/WritesPerKey) {
+		w.listed = time.Now()
+		return nil
+	}
+	w.counted = time.Time{}
 	w.next, w.first, w.obsolete = 0, absent, v.older
 	for _, key := range []string{v.first.Key, v.newest.Key} {
 		if key == "" {
@@ -121,7 +133,7 @@ func (w *Writer) locate(ctx context.Context) error {
 			w.first = hasValue
 		}
 	}
-	w.listed = time.Now()
+	w.listed, w.counted = time.Now(), time.Now()
 	return nil
 }
 

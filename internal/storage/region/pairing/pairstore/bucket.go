@@ -18,6 +18,7 @@ import (
 
 	"github.com/redoubtdb/redoubt/internal/storage/bucketkeys"
 	"github.com/redoubtdb/redoubt/internal/storage/region/pairing"
+	"github.com/redoubtdb/redoubt/internal/storage/rolling"
 	"github.com/redoubtdb/redoubt/s3segments"
 	"github.com/redoubtdb/redoubt/wal"
 )
@@ -35,6 +36,7 @@ type Bucket struct {
 	mu     sync.Mutex
 	object s3segments.ObjectInfo // as listed when record was read
 	record *pairing.Record
+	report *rolling.Writer // nil before the first PutReport
 }
 
 // Open does no I/O.

@@ -39,19 +39,30 @@ func RollingPolicy(etcd clientv3.KV, cluster string, unpaired rolling.Policy) fu
 	}
 }
 
-// PutReport replaces the region's report.
+// PutReport replaces the region's report. All calls must pass the same etcd.
 func (b *Bucket) PutReport(ctx context.Context, etcd clientv3.KV, r *fitness.Report) error {
 	body, err := json.Marshal(r)
 	if err != nil {
 		return err
 	}
-	o := rolling.Options{Metadata: map[string]string{"kind": "pair"}, Policy: RollingPolicy(etcd, r.Cluster, rolling.Policy{})}
-	return rolling.NewWriter(b.store, reportKey, o).Write(ctx, body)
+	b.mu.Lock()
+	if b.report == nil {
+		b.report = rolling.NewWriter(b.store, reportKey, rolling.Options{
+			Metadata: map[string]string{"kind": "pair"}, Policy: RollingPolicy(etcd, r.Cluster, rolling.Policy{}), CountEvery: 10 * time.Minute,
+		})
+	}
+	b.mu.Unlock()
+	return b.report.Write(ctx, body)
 }
 
 // Report returns the report of the region with an ID, or nil.
 func (b *Bucket) Report(ctx context.Context, region string) (*fitness.Report, error) {
-	body, err := rolling.Read(ctx, b.store, reportKey)
+	return b.PollReport(ctx, region, new(rolling.Poller))
+}
+
+// PollReport is Report with fewer requests, for a caller that accepts the Poller's delay.
+func (b *Bucket) PollReport(ctx context.Context, region string, p *rolling.Poller) (*fitness.Report, error) {
+	body, err := p.Read(ctx, b.store, reportKey)
 	if errors.Is(err, s3segments.ErrNotFound) {
 		return nil, nil
 	}
