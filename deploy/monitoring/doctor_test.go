@@ -57,7 +57,7 @@ func TestDoctorFindsABadSetup(t *testing.T) {
 	s := newSite(t, "--snapshot-count=100000", "--election-timeout=1000")
 	_, err := s.etcd.Client(t).Put(t.Context(), "/registry/pods", "")
 	must(t, err)
-	s.says(3, s.doctor("--strict", "--head-limit=1GiB", "--lease-ttl=1s"), "warning +nodes .*has no shard", "unchecked +store +conditional", "Cluster shop: 0 problems",
+	s.says(3, s.doctor("--strict", "--head-limit=1GiB", "--lease-ttl=1s"), "warning +nodes .*has no shard", "ok +store .*supports conditional writes", "Cluster shop: 0 problems",
 		"warning +etcd .*keys of other programs", "warning +etcd .*gigabytes", "warning +etcd .*four times", "warning +etcd .*leases of 2s", "warning +etcd .*1 of 3 voters")
 	var report struct {
 		OK       bool
