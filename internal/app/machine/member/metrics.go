@@ -42,7 +42,7 @@ func allMetrics() ([]*dto.MetricFamily, error) {
 }
 
 // selectMetrics returns a gatherer of some metrics without labels. etcd does not export their collectors, but
-// the registry returns the original to whoever registers a duplicate.
+// registering a duplicate returns the original.
 func selectMetrics(names ...string) prometheus.Gatherer {
 	selected := prometheus.NewRegistry()
 	all, _ := allMetrics() // it returns all that it could gather
