@@ -45,6 +45,14 @@ func TestJSONWithOtherFeatures(t *testing.T) {
 	}
 	large := commandtest.Dial(t, primaryPort(p.primary))
 	large.Do("JSON.SET", "large", "$", `{"text":"`+strings.Repeat("x", 2<<20)+`"}`) // parsed without the engine's lock
+	// Under the race detector, the replica can take longer than standBackFor to parse it, and the old primary would lead again.
+	written := p.primary.committedSeq()
+	testenv.Eventually(t, 30*time.Second, "the replica to apply the large document", func(context.Context) error {
+		if at := p.replica.committedSeq(); at < written {
+			return fmt.Errorf("it has applied entry %d of %d", at, written)
+		}
+		return nil
+	})
 	p.failOver()
 	talk(t, p.primary).Expect([2]string{"DEBUG RELOAD", "+OK"}) // through a snapshot's file
 	contains("JSON.GET k", "[3,4]")
