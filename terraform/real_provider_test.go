@@ -107,13 +107,14 @@ func TestRealProviderUpgradesInPlace(t *testing.T) {
 	r.bench.copyTree(t)
 	r.write("state_override.tf", "module \"redoubt\" {\n  backup_state = false\n}\n")
 	r.terraform("init")
-	tags := []string{
+	announced := []string{
+		"aws_s3_bucket_policy.policy",
 		"aws_launch_template.tag_specifications", "aws_autoscaling_group.launch_template", "aws_autoscaling_group.tag",
 		"aws_autoscaling_group.capacity_reservation_specification", // not configured; differs only in the JSON plan of an updated group
 	}
-	r.planOnly(tags...)
+	r.planOnly(announced...)
 
 	// A change to etcd's instances would stop all members at once.
 	r.write("shards_override.tf", "module \"redoubt\" {\n  shards_per_etcd = 32\n  etcd_instance_type = null\n}\n")
-	r.planOnly(append(tags, "aws_ebs_volume.size")...)
+	r.planOnly(append(announced, "aws_ebs_volume.size")...)
 }
