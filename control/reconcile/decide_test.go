@@ -493,6 +493,12 @@ func TestDecideOperations(t *testing.T) {
 			st.Asked = &Asked{Epoch: 7, To: "shop-0001-002", At: noon}
 			in.Shards[0] = st
 		})},
+		{"after which the same node leads", OpRunning, scene(1, op(opFailover, 4), func(in *Input) {
+			st, m := in.Shards[0], newMemory()
+			m.ask("shop", Handover{Epoch: st.Leader.Epoch - 1, From: st.Leader.NodeID, To: "shop-0001-002"}, noon)
+			st.Asked = m.asked("shop", 0)
+			in.Shards[0] = st
+		})},
 		{"that takes too long", OpFailed, scene(0, op(opFailover, 4), func(in *Input) { in.Now = noon.Add(time.Hour) })},
 		{"creation has failed", OpFailed, scene(1, op("create", 4), func(in *Input) {
 			in.Assigned, in.Nodes, in.Shards = nil, nil, map[int]Shard{0: {}}

@@ -26,7 +26,8 @@ func (d *decider) failover(o Operation) Operation {
 	asked := st.Asked
 	mine := asked != nil && !asked.At.Before(o.Started)
 	switch {
-	case st.Leader != nil && mine && st.Leader.Epoch > asked.Epoch && (to == "" || st.Leader.NodeID == to),
+	// A new epoch is not enough: the same node wins again if it lost its lease meanwhile, or if the replica was too slow.
+	case st.Leader != nil && mine && st.Leader.Epoch > asked.Epoch && to == "" && st.Leader.NodeID != asked.From,
 		st.Leader != nil && st.Leader.NodeID == to:
 		o.State, o.Text, o.Done, o.Total = OpDone, "node "+st.Leader.NodeID+" is the primary", 1, 1
 		return o

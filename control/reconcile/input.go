@@ -122,6 +122,7 @@ type Shard struct {
 // Asked is a hand-over that was asked for.
 type Asked struct {
 	Epoch int64
+	From  string
 	To    string
 	At    time.Time
 	Tries int // with this epoch

@@ -153,7 +153,7 @@ func (m *memory) ask(cluster string, h Handover, now time.Time) {
 	if was := m.handed[key]; was != nil && was.Epoch == h.Epoch {
 		tries += was.Tries
 	}
-	m.handed[key] = &Asked{Epoch: h.Epoch, To: h.To, At: now, Tries: tries}
+	m.handed[key] = &Asked{Epoch: h.Epoch, From: h.From, To: h.To, At: now, Tries: tries}
 }
 
 func (m *memory) forget(cluster string) {

@@ -147,7 +147,7 @@ func (s *sim) do(a Action) {
 		if was := s.asked[a.Shard]; was != nil && was.Epoch == a.Epoch {
 			tries += was.Tries
 		}
-		s.asked[a.Shard] = &Asked{Epoch: a.Epoch, To: a.To, At: s.now, Tries: tries}
+		s.asked[a.Shard] = &Asked{Epoch: a.Epoch, From: a.From, To: a.To, At: s.now, Tries: tries}
 	case StartJob:
 		switch a.Kind {
 		case InitializeShard:

@@ -60,10 +60,21 @@ func (s Shard) Failover(ctx context.Context, to string) (*FailoverResult, error)
 		return nil, fmt.Errorf("%s was asked to step down as primary of shard %d: %w; the request expires automatically", st.Leader.NodeID, s.Number, err)
 	}
 	r.To, r.Changed, r.TookMs = primaryOf(next), true, time.Since(began).Milliseconds()
-	if to != "" && next.NodeID != to {
-		return nil, fmt.Errorf("%s became the primary of shard %d instead of %s, which may have lagged too far behind", next.NodeID, s.Number, to)
+	if err := checkOutcome(s.Number, st.Leader.NodeID, to, next.NodeID); err != nil {
+		return nil, err
 	}
 	return r, nil
+}
+
+// checkOutcome returns an error unless the winner of the next term is the requested node or, without one, any other.
+func checkOutcome(shard int, from, to, winner string) error {
+	switch {
+	case to != "" && winner != to:
+		return fmt.Errorf("%s became the primary of shard %d instead of %s, which may have lagged too far behind", winner, shard, to)
+	case winner == from:
+		return fmt.Errorf("%s became the primary of shard %d again, because no replica took over in time: try again", winner, shard)
+	}
+	return nil
 }
 
 // ReachableSuccessor returns the argument for Failover that avoids the replicas against which unreachable has evidence.
