@@ -14,7 +14,7 @@ func (h *histogram) estimate() uint64 {
 		m     = float64(registers)
 		alpha = 0.721347520444481703680 // 1 / (2 ln 2)
 	)
-	z := float64(m * tau((m-float64(h[maxRank]))/m))
+	z := float64(m * tau(float64((m-float64(h[maxRank]))/m)))
 	for k := maxRank - 1; k >= 1; k-- {
 		z += float64(h[k])
 		z *= 0.5

@@ -54,7 +54,7 @@ func similarity(metric vector.Metric, distance float64) float64 {
 	if metric == vector.L2 {
 		return 1 / (1 + distance)
 	}
-	return 1 - distance/2
+	return 1 - float64(distance/2)
 }
 
 // Compile resolves the names in the pipeline.
