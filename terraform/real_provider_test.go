@@ -16,7 +16,6 @@ import (
 var motoDrift = []string{
 	// Dropped.
 	"aws_kms_key.rotation_period_in_days",
-	"aws_route53_zone.vpc",
 	"aws_s3_access_point.tags_all",
 	"aws_s3_bucket.tags",
 	"aws_s3_bucket.tags_all",

@@ -1,5 +1,6 @@
 """Serves moto on 127.0.0.1:PORT, with additions for the requests that it cannot handle."""
 
+import copy
 import json
 import logging
 import sys
@@ -7,9 +8,11 @@ import sys
 import botocore.session
 import cbor2
 from moto.core.responses import ActionResult
+from moto.ec2.models.instances import Instance, InstanceState
 from moto.ec2.models.launch_templates import LaunchTemplateBackend
 from moto.ec2.responses.instances import InstanceResponse
 from moto.ec2.responses.monitoring import Monitoring
+from moto.route53.responses import Route53
 from moto.server import DomainDispatcherApplication, create_backend_app
 from moto.stepfunctions.responses import StepFunctionResponse
 from werkzeug import Client, Request, Response, run_simple
@@ -18,6 +21,8 @@ moto = DomainDispatcherApplication(create_backend_app)
 cloudwatch = botocore.session.get_session().get_service_model("cloudwatch")
 validate_disk = InstanceResponse._validate_block_device_mapping
 create_template = LaunchTemplateBackend.create_launch_template
+terminate = Instance.terminate
+route53_flag = Route53._get_bool_param
 
 
 def validate_disk_with_default_size(mapping):
@@ -30,6 +35,23 @@ def create_template_as_given(backend, name, description, data, tags):
     """moto adds a template's own tags to its data. Allowing that difference would hide real ones."""
     data["TagSpecifications"] = [spec for spec in data["TagSpecifications"] if spec["ResourceType"] != "launch-template"]
     return create_template(backend, name, description, data, tags)
+
+
+def terminate_and_detach(instance: Instance) -> InstanceState:
+    """EC2 detaches the network interfaces that outlive an instance. moto keeps them attached, and so refuses to delete them."""
+    state = terminate(instance)
+    for index, interface in instance.nics.items():
+        if not interface.delete_on_termination and interface.instance is instance:
+            instance.nics[index] = copy.copy(interface)  # moto needs one to describe the instance
+            interface.instance, interface.attachment_id, interface.status = None, None, "available"
+    return state
+
+
+def private_with_vpc(response: Route53, name: str, default: bool | None = None) -> bool | None:
+    """Route 53 makes a zone private if the request names a VPC, but moto needs a flag that the provider omits."""
+    if name == "HostedZoneConfig.PrivateZone":
+        default = bool(response._get_param("VPC.VPCId"))
+    return route53_flag(response, name, default)
 
 
 def always(result):
@@ -71,7 +93,9 @@ def application(request):
 
 
 InstanceResponse._validate_block_device_mapping = staticmethod(validate_disk_with_default_size)
+Instance.terminate = terminate_and_detach
 LaunchTemplateBackend.create_launch_template = create_template_as_given
+Route53._get_bool_param = private_with_vpc
 StepFunctionResponse.validate_state_machine_definition = always({"result": "OK", "diagnostics": []})
 StepFunctionResponse.list_state_machine_versions = always({"stateMachineVersions": []})
 Monitoring.monitor_instances = always({})
