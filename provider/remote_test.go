@@ -130,7 +130,7 @@ func TestProviderBlock(t *testing.T) {
 		resource.TestStep{Config: acl, ExpectError: words("Set the control plane's URL")},
 		resource.TestStep{Config: block(`endpoint = "` + c.url + `"`), ExpectError: words("Set a token (rdt_...) in the environment variable REDOUBT_TOKEN")},
 		resource.TestStep{Config: block(`endpoint = "` + c.url + "\"\ntoken = \"rdt_x_y\"\ninsecure = true"), ExpectError: words("Send a valid token for this control plane")},
-		resource.TestStep{Config: block(`endpoint = "` + c.url + "\"\ntoken = \"" + c.token + `"`), ExpectError: words("certificate signed by unknown authority")},
+		resource.TestStep{Config: block(`endpoint = "` + c.url + "\"\ntoken = \"" + c.token + `"`), ExpectError: words("certificate signed by unknown authority. Set ca_file or REDOUBT_API_CA")},
 		resource.TestStep{Config: block("endpoint = \"https://redoubt.example.com:8443\"\ntoken = \"rdt_x\"\ninsecure = true"), ExpectError: words("verification can be skipped only for a control plane on this machine")},
 		resource.TestStep{Config: block(`endpoint = "` + c.url + "\"\ntoken = \"" + c.token + "\"\nca_file = \"" + file + `"`)},
 		resource.TestStep{Config: block(`endpoint = "` + c.url + "\"\ntoken = \"" + c.token + "\"\nca_certificate = file(\"" + file + `")`)},

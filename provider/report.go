@@ -2,6 +2,7 @@ package provider
 
 import (
 	"context"
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"strconv"
@@ -85,6 +86,8 @@ func (a attributes) errored(diags *diag.Diagnostics, summary string, err error) 
 		diags.AddError(summary, sentence(err.Error())+" The operation continues in the control plane, and the next apply waits for it to finish.")
 	case errors.As(err, &answered):
 		diags.AddError(summary, sentence(answered.Detail)+hint(answered))
+	case errors.As(err, new(x509.UnknownAuthorityError)):
+		diags.AddError(summary, sentence(err.Error())+" Set ca_file or "+envCAFile+" to the API's CA, which is not a cluster's. On a server, `redoubt cluster connection` writes it to redoubt-api.pem.")
 	default:
 		diags.AddError(summary, sentence(err.Error()))
 	}

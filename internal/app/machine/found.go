@@ -96,8 +96,12 @@ func (s *setup) found(ctx context.Context) error {
 
 // findOrigin looks into mirrors only for a rebuild. A standby's installation is founded next to them.
 func (s *setup) findOrigin(ctx context.Context, bucket founding.Bucket) (founding.Origin, error) {
-	if own, err := bucket.Latest(ctx); err != nil || own == nil && !s.request.Rebuild {
-		return founding.Origin{}, err
+	own, err := bucket.Latest(ctx)
+	if err != nil {
+		return founding.Origin{}, fmt.Errorf("cannot read %s: %w", s.state.Shared.Store, err)
+	}
+	if own == nil && !s.request.Rebuild {
+		return founding.Origin{}, nil
 	}
 	return bucket.Origin(ctx)
 }

@@ -75,7 +75,7 @@ func Setup(ctx context.Context, dir home.Dir, r Request, log *slog.Logger) error
 // the machine's name, zone or installation.
 func (r Request) Apply(dir home.Dir, s home.State) (home.State, error) {
 	if self := overlay(s.Self, r.Self); self.Name != s.Self.Name || self.AZ != s.Self.AZ {
-		return s, roster.Refusef("this machine is server %s in zone %s: omit --name and --az, which change only if it is removed and joins again", s.Self.Name, s.Self.AZ)
+		return s, roster.Refusef("this machine is server %s in zone %s: omit --name and --az, also in server.yaml. They change only if it is removed and joins again", s.Self.Name, s.Self.AZ)
 	} else if self != s.Self {
 		s.Self, s.View, s.Moved = self, s.View.Relocated(self), true
 	}

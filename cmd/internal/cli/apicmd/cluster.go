@@ -185,6 +185,9 @@ type clusterState struct{ spec.ClusterStatus }
 
 func readClusterStatus(r *wire.Resource[spec.Cluster]) (s clusterState) {
 	_ = json.Unmarshal(r.Status, &s.ClusterStatus) // skip fields that a newer control plane encodes differently
+	if s.Status == spec.Available && s.ObservedVersion > 0 && s.ObservedVersion < r.Version {
+		s.Status = spec.Modifying // the spec is shown next to it, and the reconciler has not seen that yet
+	}
 	return s
 }
 

@@ -29,3 +29,13 @@ func TestClusterShowsItsEndpoints(t *testing.T) {
 		})
 	}
 }
+
+func TestChangedClusterIsModifyingAtOnce(t *testing.T) {
+	for version, want := range map[int64]string{3: "available", 4: "modifying"} {
+		r := &wire.Resource[spec.Cluster]{Status: json.RawMessage(`{"status":"available","observed_version":3}`)}
+		r.Version = version
+		if got := readClusterStatus(r).phase(nil); got != want {
+			t.Errorf("version %d is %s, want %s", version, got, want)
+		}
+	}
+}

@@ -2,6 +2,7 @@ package controlapi
 
 import (
 	"context"
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"net/url"
@@ -203,6 +204,8 @@ func Explain(err error) error {
 		return fmt.Errorf("%w.\nAnother client changed the resource at the same time: check its current state and try again", err)
 	case errors.As(err, &answered) && answered.Type == wire.ProblemInternal:
 		return fmt.Errorf("%w (%s)", err, answered.Instance)
+	case errors.As(err, new(x509.UnknownAuthorityError)):
+		return fmt.Errorf("%w.\nThe API's CA belongs in --api-ca or REDOUBT_API_CA. On a server, `redoubt cluster connection` writes it to redoubt-api.pem", err)
 	}
 	return err
 }

@@ -22,3 +22,11 @@ func addressNote(s home.State) string {
 	return "No --endpoint-address is set, so a URL names one server and fails with it.\n" +
 		"`redoubt cluster connection NAME` shows how applications use all servers.\n"
 }
+
+// zoneNote accompanies a join command, which cannot know the new machine's zone.
+func zoneNote(s home.State) string {
+	if !s.Self.HasZone() {
+		return ""
+	}
+	return "Add --az with that machine's zone. It cannot be set after the join.\n"
+}

@@ -78,6 +78,9 @@ func list(s roster.Survey, quorum bool) (l listing) {
 			hasZone: m.HasZone(),
 		})
 	}
+	if l.Rollout == "" && mixedVersions(l.Servers) {
+		l.Rollout = "the clusters are upgraded once all servers run the same version"
+	}
 	l.MovesOff = s.MovesAreOff()
 	if !quorum {
 		l.Summary = "No quorum: " + machine.NoQuorumAdvice + "."
@@ -87,6 +90,16 @@ func list(s roster.Survey, quorum bool) (l listing) {
 		l.Summary += " The clusters are not recovered yet: run `redoubt recover --all` once all servers have joined."
 	}
 	return l
+}
+
+// mixedVersions ignores servers that do not answer.
+func mixedVersions(servers []listedServer) bool {
+	versions := map[string]bool{}
+	for _, s := range servers {
+		versions[s.Version] = true
+	}
+	delete(versions, "")
+	return len(versions) > 1
 }
 
 func (l listing) print(w io.Writer) error {

@@ -84,6 +84,9 @@ that joins receives the master key.`,
 		if err == nil {
 			_, err = fmt.Fprintln(cmd.OutOrStdout(), join)
 		}
+		if err == nil && output.IsTerminal(cmd.OutOrStdout()) { // scripts run all of the output
+			_, err = fmt.Fprint(cmd.OutOrStdout(), zoneNote(in.State))
+		}
 		return err
 	})
 }

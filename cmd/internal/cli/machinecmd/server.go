@@ -203,7 +203,7 @@ func (o *options) welcome(ctx context.Context, cmd *cobra.Command, dir home.Dir,
 		if err != nil {
 			return err
 		}
-		text += fmt.Sprintf("\nTo add a machine, run this on it within 24 hours:\n\n  %s\n\nThe API and the web console are at %s.\n", join, controlapi.InstallationURL(in.State))
+		text += fmt.Sprintf("\nTo add a machine, run this on it within 24 hours:\n\n  %s\n\n%sThe API and the web console are at %s.\n", join, zoneNote(in.State), controlapi.InstallationURL(in.State))
 		text += addressNote(in.State)
 		if path, isFile := strings.CutPrefix(in.State.Shared.Key, "file:"); isFile && !o.Rebuild {
 			text += "Keep a copy of the master key off these servers. You need it to rebuild from the bucket:\n\n  " + path + "\n"

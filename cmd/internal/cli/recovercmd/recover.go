@@ -94,6 +94,9 @@ To recover a "redoubt dev", use "redoubt dev --recover".
 		if errors.Is(err, dev.ErrNotRunning) {
 			return fmt.Errorf("%w.\nTo recover a dev whose etcd/ is lost, run `redoubt dev --recover%s`", err, flags.DirArg(t.Dir))
 		}
+		if errors.Is(err, target.ErrNoCluster) {
+			return usage.Errorf(cmd, "add --all to recover the installation from a lost etcd, or --cluster to recover one cluster into a working etcd")
+		}
 		return err
 	}
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {

@@ -92,6 +92,9 @@ func printRestorePlan(w io.Writer, s restore.Summary) error {
 	line("leave", s.Expired, " whose TTL of that time has run out")
 	if s.Empty() {
 		text.WriteString("There is nothing to restore.\n")
+		if match := s.Basis.Request.Match; len(match) > 0 && !strings.ContainsAny(strings.Join(match, ""), "*?[") {
+			text.WriteString("--match compares whole keys. For a prefix, add *, as in --match 'user:*'.\n")
+		}
 	} else if s.Bytes >= 1<<20 {
 		fmt.Fprintf(&text, "The data grows by about %s.\n", output.Size(s.Bytes))
 	}

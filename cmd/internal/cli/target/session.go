@@ -58,7 +58,7 @@ func (t *Target) open(ctx context.Context) (*Session, error) {
 	defer cancel()
 	if _, err := s.On(0).Fence().State(rctx); err != nil {
 		hint := t.Conn.PlaintextHint(ctx)
-		if hint == "" && t.ReportsEtcdOutage && t.DevPID == 0 {
+		if hint == "" && (t.ReportsEtcdOutage || t.OnServer) && t.DevPID == 0 {
 			hint = ".\nIf etcd has lost its data, leave the nodes running and run `redoubt recover --all`"
 		}
 		return nil, errors.Join(fmt.Errorf("etcd at %s: %w%s", strings.Join(t.Conn.EtcdURLs(), ", "), err, hint), s.Close())

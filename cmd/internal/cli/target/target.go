@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io/fs"
 	"log/slog"
+	"os"
 	"slices"
 	"strings"
 
@@ -28,6 +29,9 @@ the cluster given by --cluster, --etcd and --store. You can also set these flags
 environment (REDOUBT_CLUSTER, REDOUBT_ETCD, ...) or in the --config file, which can be a
 node's. AWS credentials come from the standard AWS credential chain. On a machine of
 "redoubt server", --cluster is enough.`
+
+// ErrNoCluster means that a command on a server names no cluster.
+var ErrNoCluster = errors.New("specify the cluster with --cluster; `redoubt cluster ls` lists them")
 
 // Target says which shard of which cluster a command works on.
 type Target struct {
@@ -124,7 +128,7 @@ func (t *Target) Resolve(cmd *cobra.Command) error {
 	if !useDir {
 		missing := slices.DeleteFunc(t.Conn.Missing(!t.NoEtcd && !t.EtcdOptional, !t.NoStore), func(flag string) bool { return t.NoCluster && flag == "--cluster" })
 		if len(missing) > 0 {
-			return usage.Errorf(cmd, "connecting to a cluster also requires %s", strings.Join(missing, ", "))
+			return usage.Errorf(cmd, "connecting to a cluster also requires %s", strings.Join(missing, ", ")+t.serverHint())
 		}
 		return nil
 	}
@@ -135,9 +139,9 @@ func (t *Target) Resolve(cmd *cobra.Command) error {
 				t.NoCluster = true
 				return t.Resolve(cmd)
 			}
-			return usage.Errorf(cmd, "specify the cluster with --cluster; `redoubt cluster ls` lists them")
+			return usage.Errorf(cmd, "%w", ErrNoCluster)
 		}
-		return fmt.Errorf("%w.\nStart it with `redoubt dev --dir %s`, point --dir at one that is running,\nor connect to a cluster with --cluster, --etcd and --store", err, t.Dir)
+		return fmt.Errorf("%w.\nStart it with `redoubt dev --dir %s`, point --dir at one that is running,\nor connect to a cluster with --cluster, --etcd and --store%s", err, t.Dir, t.serverHint())
 	}
 	if err != nil {
 		return err
@@ -155,6 +159,18 @@ func (t *Target) Resolve(cmd *cobra.Command) error {
 		PathStyle: s.PathStyle, AccessKey: s.AccessKey, SecretKey: s.SecretKey,
 	}
 	return nil
+}
+
+// serverHint continues an error for a user who has set up the API on a workstation, and runs a command that cannot use it.
+func (t *Target) serverHint() string {
+	if t.apiFlags != nil || os.Getenv("REDOUBT_API") == "" {
+		return ""
+	}
+	hint := ".\nThis command does not use REDOUBT_API. For an installation, run it as root on one of the servers"
+	if t.OrInstallation {
+		hint += ".\nFrom here, `redoubt cluster ls` and the web console show the health"
+	}
+	return hint
 }
 
 // chooseTarget decides whether the directory of a dev or a cluster is meant:

@@ -1,9 +1,13 @@
 package target
 
 import (
+	"strings"
 	"testing"
 
+	"github.com/spf13/cobra"
+
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/flags"
+	"github.com/redoubtdb/redoubt/internal/app/machine/home"
 )
 
 func TestChooseTarget(t *testing.T) {
@@ -26,6 +30,18 @@ func TestChooseTarget(t *testing.T) {
 			if useDir != c.useDir || (err != nil) != c.bad {
 				t.Errorf("--dir from %v and --%s from %v: %v, %v", c.dir, flag, c.cluster, useDir, err)
 			}
+		}
+	}
+}
+
+func TestWorkstationIsSentToAServer(t *testing.T) {
+	t.Setenv(home.Env, t.TempDir())
+	for _, api := range []string{"", "https://127.0.0.1:1"} {
+		t.Setenv("REDOUBT_API", api)
+		cmd := &cobra.Command{}
+		AddFlags(cmd)
+		if err := cmd.PreRunE(cmd, nil); err == nil || strings.Contains(err.Error(), "on one of the servers") != (api != "") {
+			t.Errorf("with REDOUBT_API=%s: %v", api, err)
 		}
 	}
 }
