@@ -40,6 +40,7 @@ func prepareLost(ctx context.Context, repo *snapshot.Repo, fence *etcdfence.Shar
 	if err != nil {
 		return nil, err
 	}
+	found.Level = max(found.Level, o.level)
 	if !o.DryRun {
 		if err := repo.PutAside(ctx, found, etcdfence.State{}, nil); err != nil {
 			return nil, err
@@ -62,7 +63,7 @@ func prepareAt(ctx context.Context, repo *snapshot.Repo, fence *etcdfence.Shard,
 	if err != nil {
 		return nil, err
 	}
-	found := &snapshot.Recovered{Shard: shard, Position: end, EpochBase: max(end.Epoch, st.Sealed.EpochBase), Level: level.Slots}
+	found := &snapshot.Recovered{Shard: shard, Position: end, EpochBase: max(end.Epoch, st.Sealed.EpochBase), Level: max(level.Slots, o.level)}
 	return &prepared{found, func(ctx context.Context) error {
 		if !st.Initialized {
 			return initialize(ctx, fence, found)

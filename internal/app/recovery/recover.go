@@ -33,6 +33,7 @@ type Options struct {
 	// Progress is told how far it has come. May be nil.
 	Progress func(snapshot.Progress)
 
+	level     int  // see Rescue.Level
 	rehearsal bool // a DryRun that a recovery follows
 	// fenced, which may be nil, is called between the takeover of a lost shard and its load.
 	fenced func(ctx context.Context, shard int) error

@@ -31,6 +31,9 @@ type Rescue struct {
 	AcceptLoss bool                    // continue despite ErrWouldLose
 	// Topology, which may be nil, is used for a sharded cluster of which nothing was stored.
 	Topology *etcdfence.Topology
+	// Level is a format level that the cluster had finalized, or 0. A log shows only the level of its last write, so
+	// without it a shard that nobody has written to would refuse the newer commands.
+	Level int
 	// Disks are further witnesses. They never prove that nothing was lost.
 	Disks []rescue.Disk
 
@@ -232,7 +235,7 @@ func (r *Rescue) compare(loaded *Result) {
 func (r *Rescue) recover(ctx context.Context, dryRun bool) (*Result, error) {
 	all := &Result{}
 	for _, s := range r.shards {
-		one, err := r.Cluster.Recover(ctx, clusterlog.Selection{Shard: s.Shard}, Options{LostEtcds: r.LostEtcds, Progress: r.Progress, DryRun: dryRun, fenced: r.keepUnconfirmed})
+		one, err := r.Cluster.Recover(ctx, clusterlog.Selection{Shard: s.Shard}, Options{LostEtcds: r.LostEtcds, Progress: r.Progress, DryRun: dryRun, level: r.Level, fenced: r.keepUnconfirmed})
 		switch {
 		case errors.Is(err, snapshot.ErrNoData) && r.Topology != nil && !dryRun:
 			if err := r.Cluster.Shard(0).Fence.RestoreTopology(ctx, nil, r.Topology.Shards); err != nil {
@@ -241,7 +244,7 @@ func (r *Rescue) recover(ctx context.Context, dryRun bool) (*Result, error) {
 			r.Topology = nil
 			return r.recover(ctx, false)
 		case errors.Is(err, snapshot.ErrNoData): // it starts empty, and Recover has taken it over
-			empty := &snapshot.Recovered{Shard: s.Shard, Level: level.First}
+			empty := &snapshot.Recovered{Shard: s.Shard, Level: max(level.First, r.Level)}
 			if all.Shards = append(all.Shards, empty); !dryRun {
 				if err := initialize(ctx, s.fence, empty); err != nil && !errors.Is(err, ErrKnown) {
 					return nil, err

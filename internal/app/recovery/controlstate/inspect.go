@@ -12,6 +12,7 @@ import (
 	"github.com/redoubtdb/redoubt/control/wire"
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/etcd/etcdset"
+	"github.com/redoubtdb/redoubt/internal/storage/level"
 )
 
 // ErrNoCopy reports that no control plane has saved its state under this --store.
@@ -47,6 +48,8 @@ type Cluster struct {
 	Shards         []int    `json:"shards"`
 	// Topology is nil for a standalone cluster. Restore does not write it, because the shards' logs may be newer.
 	Topology *etcdfence.Topology `json:"-"`
+	// Level is a format level that all of its nodes read for good, or 0 if none is known.
+	Level int `json:"-"`
 	// Served is false if its creation had not completed, so that it may have no data.
 	Served bool `json:"served"`
 	// Deleting means that some or all of its objects may be gone.
@@ -102,6 +105,15 @@ func (s survey) origin() Condition {
 	return s.condition()
 }
 
+// finalizedLevel is 0 for a cluster that may have a second region, because its status also counts a level that only
+// this region has agreed to.
+func (c cluster) finalizedLevel() int {
+	if c.Spec.Mirrored() || c.Spec.Standby {
+		return 0
+	}
+	return min(c.status.Upgrade.FinalizedLevel, level.Newest)
+}
+
 func (s survey) report() (*Report, error) {
 	keys := s.saved.Keys
 	r := &Report{
@@ -124,7 +136,7 @@ func (s survey) report() (*Report, error) {
 				return nil, fmt.Errorf("the topology of cluster %s: %w", one.Name, err)
 			}
 		}
-		one.Shards = one.Topology.Members()
+		one.Shards, one.Level = one.Topology.Members(), c.finalizedLevel()
 		r.Clusters = append(r.Clusters, one)
 	}
 	dropped, err := s.dropped()

@@ -113,7 +113,7 @@ func (in Installation) each(ctx context.Context, jobs []*job, steps ...step) (fa
 func (in Installation) prepare(ctx context.Context, clusters []Cluster) (jobs []*job, _ error) {
 	for _, c := range clusters {
 		jobs = append(jobs, &job{Cluster: c, Rescue: recovery.Rescue{
-			LostEtcds: in.LostEtcds, AcceptLoss: in.AcceptLoss, Disks: in.Disks, Progress: in.Progress, Topology: c.record.Topology,
+			LostEtcds: in.LostEtcds, AcceptLoss: in.AcceptLoss, Disks: in.Disks, Progress: in.Progress, Topology: c.record.Topology, Level: c.record.Level,
 		}})
 	}
 	ask := func(j *job, ctx context.Context) (err error) {
