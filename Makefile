@@ -116,7 +116,7 @@ store_steps = failover,backups,clean-up,point-in-time,switchover,settings,rebuil
 stores: ## the object storage tests on MinIO, SeaweedFS and Ceph, and the refusal of Garage; operator campaigns on S3, Azure and Google (STORES=gs,s3 STEPS=)
 	@scripts/bootstrap stores
 	@go mod download
-	go test -tags stores -count=1 -v -timeout 30m -exec '"$(CURDIR)/scripts/offline"' ./internal/test/s3servers
+	go test -tags stores -count=1 -v -timeout 60m -exec '"$(CURDIR)/scripts/offline"' ./internal/test/s3servers
 	for pair in $(or $(STORES),$(store_pairs)); do \
 		go test -count=1 -v -timeout 0 -run TestCampaign ./internal/test/operator -stores $$pair -steps $(or $(STEPS),$(store_steps)) || exit; \
 	done

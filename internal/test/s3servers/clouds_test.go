@@ -37,8 +37,8 @@ func TestServerWithAnIdentity(t *testing.T) {
 			if out, code := cluster.Run(t, m.Command(append(create, b.URL("missing.rdb"))...)); code == 0 || !strings.Contains(out, "does not exist") {
 				t.Errorf("with a missing file: %s", out)
 			}
-			m.Run(0, "cluster", "delete", "shop", "--yes", "--wait") // a failed creation keeps the name
-			m.Run(0, append(create, b.URL("old/dump.rdb"))...)
+			m.Run(0, "cluster", "delete", "shop", "--wait") // a failed creation keeps the name
+			m.Run(0, append(create, b.URL("old/dump.rdb"), "--acl-name", "shop")...)
 			if dump := m.Run(0, "snapshot", "create", "--cluster", "shop", "--name", "first", "--json"); !strings.Contains(dump, `"keys": 1`) {
 				t.Errorf("the cluster lacks the file's key: %s", dump)
 			}
