@@ -98,7 +98,7 @@ func (g *guideReader) enter(session, line, shown string) string {
 	paths := strings.NewReplacer(g.dir, "/root", "s3://redoubt/", "s3://bucket/")
 	for deadline := time.Now().Add(patience); ; time.Sleep(time.Second) {
 		out, code := cluster.Run(g.t, c)
-		out = paths.Replace(out)
+		out = progressLine.ReplaceAllString(paths.Replace(out), "")
 		if (code != 0 || !showsOutput(shown, out)) && guideChecks.MatchString(command) && time.Now().Before(deadline) {
 			continue
 		}
@@ -108,6 +108,9 @@ func (g *guideReader) enter(session, line, shown string) string {
 		return out
 	}
 }
+
+// progressLine is what --wait prints only on a slow machine.
+var progressLine = regexp.MustCompile(`(?m)^Still waiting: .*\n`)
 
 // varying matches sizes, and words with a digit such as times, addresses and IDs.
 var varying = regexp.MustCompile(`[\w.µ-]*\d[\w.µ-]*( [KMG]?i?B\b)?`)
