@@ -73,6 +73,7 @@ type app struct {
 	proc    *testenv.Process
 	out     *os.File
 	part    []byte // of a line
+	started bool   // a worker has reported a result or an error
 	workers [workers]record
 }
 
@@ -136,6 +137,7 @@ func (a *app) listen() {
 		if json.Unmarshal(text, &l) != nil || l.At == 0 {
 			continue // go-redis keeps a log
 		}
+		a.started = true
 		if err := a.workers[l.Worker].hear(l); err != nil {
 			a.t.Errorf("%s: %v", a.library, err)
 		}

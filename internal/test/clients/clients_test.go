@@ -134,7 +134,13 @@ func startApps(c *testCluster, b *balancer, w way) (apps []*app) {
 func goOn(t *testing.T, apps []*app) {
 	t.Helper()
 	for _, a := range apps {
-		a.listen()
+		// Loading a large library takes seconds of CPU time, which a busy machine can stretch beyond the limit below.
+		testenv.Eventually(t, 5*time.Minute, a.library+" to start", func(context.Context) error {
+			if a.listen(); !a.started && a.proc.Running() {
+				return fmt.Errorf("%s has no report", a.proc.LogPath())
+			}
+			return nil
+		})
 		for i := range a.workers {
 			a.workers[i].recent = 0
 		}
