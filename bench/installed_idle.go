@@ -23,8 +23,9 @@ func (n *networkBench) idleCost(ctx context.Context) error {
 		if err := n.measureIdle(ctx, &in.server, 1); err != nil {
 			return err
 		}
+		in.machines[0].Run(0, "parameter-group", "create", "small", "--parameters", "head-limit=40mb") // a baseline may lack --set
 		for i := 1; i < manyClusters; i++ {
-			in.machines[0].Run(0, "cluster", "create", fmt.Sprint(clusterName, i), "--num-replicas-per-shard", "0", "--node-memory", "256MiB", "--set", "head-limit=40mb")
+			in.machines[0].Run(0, "cluster", "create", fmt.Sprint(clusterName, i), "--num-replicas-per-shard", "0", "--node-memory", "256MiB", "--parameter-group-name", "small")
 		}
 		in.machines[0].AwaitOutput("cluster ls", fmt.Sprintf("( available.*){%d}", manyClusters))
 		return n.measureIdle(ctx, &in.server, manyClusters)
