@@ -23,7 +23,8 @@ var (
 	guideCopies = map[*regexp.Regexp]*regexp.Regexp{
 		regexp.MustCompile(`rdt_\.\.\.`):             regexp.MustCompile(`rdt_\S+`),
 		regexp.MustCompile(`--join \S+ --token \S+`): regexp.MustCompile(`--join \S+ --token \S+`),
-		guideTime: guideTime,
+		regexp.MustCompile(`--at-seq \d+`):           regexp.MustCompile(`--at-seq \d+`),
+		guideTime:                                    guideTime,
 	}
 	guideTime = regexp.MustCompile(`\d{4}-\d\d-\d\d[T ][\d:.]+Z`)
 )

@@ -4,7 +4,10 @@ import (
 	"cmp"
 	"fmt"
 	"io"
+	"slices"
+	"strconv"
 	"strings"
+	"unicode/utf8"
 
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/output"
 	"github.com/redoubtdb/redoubt/internal/app/restore"
@@ -122,8 +125,33 @@ func printRestoreResult(w io.Writer, r restore.Result) error {
 	skipped(r.Expired, "whose TTL ran out after the plan was made", restore.Keys{})
 	skipped(r.Denied, "that the user may not write", r.DeniedKeys)
 	fmt.Fprintf(&text, "%sThe state before this restore is --at-seq %s.\n", unrecorded(&r.Status), planPosition(r.Basis))
+	// Without the same selection, an exact restore would discard the later writes to all other keys.
+	if flags := selectionFlags(r.Basis.Request); flags != nil {
+		fmt.Fprintf(&text, "To return only these keys to it, add: --exact %s\n", strings.Join(flags, " "))
+	}
 	_, err := io.WriteString(w, text.String())
 	return err
+}
+
+// selectionFlags returns the flags that select a request's keys, quoted for a shell, or nil for all keys.
+func selectionFlags(r restore.Request) (flags []string) {
+	escaped := slices.ContainsFunc(r.Match, func(pattern string) bool {
+		return !utf8.ValidString(pattern) || strings.ContainsFunc(pattern, func(c rune) bool { return !strconv.IsPrint(c) })
+	})
+	if escaped {
+		flags = append(flags, "--escaped")
+	}
+	for _, pattern := range r.Match {
+		if escaped {
+			quoted := strconv.Quote(pattern)
+			pattern = quoted[1 : len(quoted)-1]
+		}
+		flags = append(flags, "--match", output.ShellQuote(pattern))
+	}
+	for _, db := range r.DBs {
+		flags = append(flags, "--db", strconv.Itoa(db))
+	}
+	return flags
 }
 
 func printRestoreStatus(w io.Writer, s *restore.Status) error {
