@@ -143,7 +143,14 @@ func controlsClusters(t *testing.T, etcd *clientv3.Client) {
 	if out := mustCLI(t, "cluster", "create", "main", "--node-memory", "1GiB", "--acl-name", "app", "--tls-enabled=false"); !strings.HasPrefix(out, "Cluster main is being created: `redoubt operation wait ") {
 		t.Errorf("%q", out)
 	}
-	mustCLI(t, "cluster", "update", "main", "--num-replicas-per-shard", "0", "--availability-zones", "b,a")
+	// No agent runs, so the update stays under way.
+	update := []string{"cluster", "update", "main", "--num-replicas-per-shard", "0", "--availability-zones", "b,a"}
+	if first, again := mustCLI(t, update...), mustCLI(t, update...); again != first {
+		t.Errorf("an update printed %q, and its repetition %q", first, again)
+	}
+	if _, stderr, code := cli(t, append(update, "--wait", "--timeout", "100ms")...); code == exit.OK {
+		t.Errorf("a repeated update did not wait: %s", stderr)
+	}
 	out := mustCLI(t, "cluster", "show", "main", "--json")
 	var r struct {
 		Version int

@@ -284,13 +284,20 @@ func (r *resourceCommands[In, Out]) addWait(cmd *cobra.Command) *controlapi.Wait
 
 // changed waits for a change if requested, and prints the result.
 func (r *resourceCommands[In, Out]) changed(cmd *cobra.Command, c *apiclient.Client, a *controlapi.Options, w *controlapi.Waiter, name string, now *wire.Resource[Out], asked, done string) error {
-	if err := w.Follow(cmd, c, now.Operation); err != nil {
+	operation := now.Operation
+	if r.group == "cluster" {
+		var err error
+		if operation, err = controlapi.OperationOf(cmd.Context(), c, name, now); err != nil {
+			return err
+		}
+	}
+	if err := w.Follow(cmd, c, operation); err != nil {
 		return err
 	}
 	if *a.JSON {
 		return output.JSON(cmd.OutOrStdout(), now)
 	}
-	return w.Report(cmd.OutOrStdout(), r.one+" "+name, asked, done, now.Operation)
+	return w.Report(cmd.OutOrStdout(), r.one+" "+name, asked, done, operation)
 }
 
 // fields are what the flags that were given say, by the fields' names in JSON.

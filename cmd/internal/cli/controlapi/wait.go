@@ -15,6 +15,9 @@ import (
 	"github.com/redoubtdb/redoubt/internal/base/printable"
 )
 
+// recentOperations is how many of a cluster's operations are searched for an unfinished update.
+const recentOperations = 20
+
 // Waiter holds the flags of a command that starts an asynchronous operation.
 type Waiter struct {
 	Wait    bool
@@ -61,6 +64,21 @@ func (w *Waiter) Follow(cmd *cobra.Command, c *apiclient.Client, operation strin
 		fmt.Fprintf(cmd.ErrOrStderr(), "The operation continues in the background: `redoubt operation wait %s`\n", operation)
 	}
 	return err
+}
+
+// OperationOf returns the operation that carries out an update of a cluster. A repeated update changes nothing and has
+// none of its own, so it gets that of the earlier one, unless that has ended.
+func OperationOf[S any](ctx context.Context, c *apiclient.Client, cluster string, updated *wire.Resource[S]) (string, error) {
+	if updated.Operation != "" {
+		return updated.Operation, nil
+	}
+	recent, err := c.Operations(ctx, "clusters/"+cluster, recentOperations)
+	for _, o := range recent {
+		if o.Kind == wire.OpUpdate && !o.State.Ended() {
+			return o.ID, nil
+		}
+	}
+	return "", err
 }
 
 // OperationText describes the progress of an operation in one line.

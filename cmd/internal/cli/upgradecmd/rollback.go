@@ -51,13 +51,17 @@ With Helm, use "helm rollback".
 		if err != nil {
 			return err
 		}
-		if err := w.Follow(cmd, c, next.Operation); err != nil {
+		operation, err := controlapi.OperationOf(cmd.Context(), c, *name, next)
+		if err != nil {
+			return err
+		}
+		if err := w.Follow(cmd, c, operation); err != nil {
 			return err
 		}
 		if *a.JSON {
 			return output.JSON(cmd.OutOrStdout(), next)
 		}
-		return w.Report(cmd.OutOrStdout(), "Cluster "+*name, "is rolling back to "+to, "was rolled back to "+to, next.Operation)
+		return w.Report(cmd.OutOrStdout(), "Cluster "+*name, "is rolling back to "+to, "was rolled back to "+to, operation)
 	})
 	return cmd
 }
