@@ -103,7 +103,7 @@ func problemOf(err error) (p wire.Problem, retryAfter int, known bool) {
 		return p, 1, false
 	case fromEtcd(err):
 		set(http.StatusServiceUnavailable, wire.ProblemUnavailable, "etcd is unavailable")
-		p.Detail = "etcd is not responding: the change may or may not have been applied; check the resource and try again"
+		p.Detail = "etcd is not responding. If the request was a change, it may or may not have been applied: check the resource and try again"
 		return p, 1, false
 	default:
 		set(http.StatusInternalServerError, wire.ProblemInternal, "Internal error")

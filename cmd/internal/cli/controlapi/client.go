@@ -73,7 +73,8 @@ func (a *Options) Open(cmd *cobra.Command) (*apiclient.Client, error) {
 		return nil, err
 	}
 	if a.Token == "" && source == nil {
-		return nil, usage.Errorf(cmd, "a token is required: set REDOUBT_TOKEN or --token; `redoubt token create --bootstrap` creates the first one")
+		return nil, usage.Errorf(cmd, "a token is required: set REDOUBT_TOKEN or --token, or run this command on a server.\n"+
+			"On a server, `redoubt token create` prints a token. For your own control plane, `redoubt token create --bootstrap` creates the first one")
 	}
 	var ca []byte
 	if a.ca != "" {
@@ -82,7 +83,11 @@ func (a *Options) Open(cmd *cobra.Command) (*apiclient.Client, error) {
 		}
 	}
 	warn := func(_ context.Context, message string) { cmd.PrintErrln("Warning:", message) }
-	c, err := apiclient.New(apiclient.Config{URL: a.api, Token: wire.Secret(a.Token), TokenSource: source, CA: ca, Direct: a.OnServer(), UserAgent: "redoubt/" + node.Version(), Warn: warn, Retrying: output.RetryNotice(cmd.ErrOrStderr())})
+	var retrying func(error)
+	if asJSON, _ := cmd.Flags().GetBool("json"); !asJSON || output.IsTerminal(cmd.ErrOrStderr()) {
+		retrying = output.RetryNotice(cmd.ErrOrStderr())
+	}
+	c, err := apiclient.New(apiclient.Config{URL: a.api, Token: wire.Secret(a.Token), TokenSource: source, CA: ca, Direct: a.OnServer(), UserAgent: "redoubt/" + node.Version(), Warn: warn, Retrying: retrying})
 	if err != nil {
 		return nil, usage.Errorf(cmd, "--api: %w", err)
 	}
@@ -204,6 +209,8 @@ func Explain(err error) error {
 		return fmt.Errorf("%w.\nAnother client changed the resource at the same time: check its current state and try again", err)
 	case errors.As(err, &answered) && answered.Type == wire.ProblemInternal:
 		return fmt.Errorf("%w (%s)", err, answered.Instance)
+	case errors.As(err, &answered) && answered.Type == wire.ProblemUnavailable:
+		return fmt.Errorf("%w.\nFor the cause, run `redoubt status` on a server. It works without etcd", err)
 	case errors.As(err, new(x509.UnknownAuthorityError)):
 		return fmt.Errorf("%w.\nThe API's CA belongs in --api-ca or REDOUBT_API_CA. On a server, `redoubt cluster connection` writes it to redoubt-api.pem", err)
 	}

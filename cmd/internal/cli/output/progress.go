@@ -16,6 +16,8 @@ const (
 	progressAfter = 300 * time.Millisecond
 	progressEvery = 200 * time.Millisecond
 
+	retryNoticeAfter = 15 * time.Second
+
 	wipe = "\r\x1b[K"
 )
 
@@ -92,12 +94,17 @@ func (p *Progress) draw() {
 	}
 }
 
-// RetryNotice returns a function that prints the first error that it is given. Like Progress, it prints only on a terminal.
+// RetryNotice returns a function that prints the first error that it is given. Without a terminal, it ignores
+// those of the first seconds, so that a script's short retries leave no trace.
 func RetryNotice(w io.Writer) func(error) {
 	var once sync.Once
+	start := time.Now()
 	return func(err error) {
-		if IsTerminal(w) {
+		switch {
+		case IsTerminal(w):
 			once.Do(func() { fmt.Fprintln(printable.Raw(w), wipe+"Retrying:", printable.Line(err.Error())) })
+		case time.Since(start) >= retryNoticeAfter:
+			once.Do(func() { fmt.Fprintln(w, "Still waiting:", printable.Line(err.Error())) })
 		}
 	}
 }
