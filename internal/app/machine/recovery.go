@@ -109,7 +109,7 @@ func (s *supervisor) resetEtcd(ctx context.Context, force bool) error {
 	case !l.Lost:
 		return nil
 	case !l.Certain && !force:
-		return roster.Refusal("etcd has no quorum, but enough voters may still have their data: bring them back, or force the recovery if they are gone for good")
+		return roster.Refusal("etcd has no quorum, but enough voters may still have their data: bring them back, or add --force if they are gone for good")
 	}
 	if err := s.compareCAs(ctx); err != nil {
 		return err

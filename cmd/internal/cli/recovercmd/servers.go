@@ -47,6 +47,9 @@ func (s servers) printPlan(w io.Writer) {
 	}
 	if len(s.loss.Unreachable) > 0 {
 		fmt.Fprintf(w, "Servers that do not answer: %s.\n", strings.Join(s.loss.Unreachable, ", "))
+		if s.needed() {
+			fmt.Fprintln(w, "Acknowledged writes that only they hold will be lost. If one of their etcd disks has survived, add it with --etcd-data-dir.")
+		}
 	}
 }
 
