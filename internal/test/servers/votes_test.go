@@ -54,6 +54,7 @@ func TestVoteMovesToANewZoneThroughCrashes(t *testing.T) {
 	d.Start(a.JoinArgs()...).AwaitReady()
 	app := a.createShop("--num-replicas-per-shard", "0", "--node-memory", "256MiB")
 	app.write(a)
+	contains(t, d.Log(), "joined without --az")
 	a.AwaitServers("Automatic moves are off", `c voter ready \S+ until \S+ z1`, "d worker ready .* No --az was given for d")
 	t.Log(a.Run(0, "server", "ls"))
 

@@ -1,9 +1,11 @@
 package machinecmd
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/redoubtdb/redoubt/internal/app/machine/home"
+	"github.com/redoubtdb/redoubt/internal/app/machine/roster"
 )
 
 // formerNote lists the former endpoint addresses.
@@ -29,4 +31,13 @@ func zoneNote(s home.State) string {
 		return ""
 	}
 	return "Add --az with that machine's zone. It cannot be set after the join.\n"
+}
+
+// missingZoneNote warns a server that has joined without a zone, although others have one.
+func missingZoneNote(s home.State) string {
+	if s.Self.HasZone() || !slices.ContainsFunc(s.View.Machines, roster.Machine.HasZone) {
+		return ""
+	}
+	return "Warning: other servers have a zone, but this one joined without --az, so it counts as a zone of its own.\n" +
+		"To correct that, run `redoubt server remove " + s.Self.Name + "` on another server, and join again with a new token and --az.\n"
 }

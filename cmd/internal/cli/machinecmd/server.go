@@ -198,6 +198,9 @@ func (o *options) welcome(ctx context.Context, cmd *cobra.Command, dir home.Dir,
 		return err
 	}
 	text := fmt.Sprintf("Server %s is ready.\n%s\n", in.State.Self.Name, list(in.Survey(ctx)).Summary)
+	if o.Join != "" {
+		text += missingZoneNote(in.State)
+	}
 	if first {
 		join, err := joinCommand(ctx, in, roster.DefaultTokenTTL)
 		if err != nil {
