@@ -49,7 +49,7 @@ func (d *decider) checkRollback() {
 		switch {
 		case !h.Alive || h.Draining || len(zones) > 0 && !slices.Contains(zones, h.AZ):
 		case h.EngineLevels[u.PreviousEngineVersion] == 0:
-			u.RollbackObstacle = fmt.Sprintf("host %s lacks the program of %s, or has a stand-in for it: install it among the host's engines, or drain the host", h.ID, u.PreviousEngineVersion)
+			u.RollbackObstacle = fmt.Sprintf("host %s lacks the program of %s, or has a stand-in for it: install it among the host's engines, or drain the host (see docs/operating/upgrading.md#rollback)", h.ID, u.PreviousEngineVersion)
 			return
 		default:
 			u.RollbackObstacle = ""

@@ -32,6 +32,7 @@ func TestTargetErrors(t *testing.T) {
 		{[]string{"snapshot", "show"}, exit.Usage, "needs a snapshot name"},
 		{[]string{"snapshot", "show", "a", "b"}, exit.Usage, "takes one snapshot name"},
 		{[]string{"snapshot", "creat"}, exit.Usage, "did you mean create?"},
+		{[]string{"server", "init"}, exit.Usage, "did you mean --init?"},
 		{[]string{"snapshots"}, exit.Usage, "did you mean snapshot?"},
 		{[]string{"wal", "cat", "--from", "9", "--to", "3", "--dir", dir}, exit.NotFound, "not running"},
 		{[]string{"status", "--bogus"}, exit.Usage, "redoubt status --help"},

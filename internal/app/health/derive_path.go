@@ -69,7 +69,7 @@ func (s subject) checkFirstProbes(c Cluster) {
 	}
 	if len(names) > 0 && !s.reports(unknown, condition.ReportMissing) {
 		s.record(s.in("probes").describe(condition.ReportMissing, "it is unknown whether clients can write: the cluster has not been probed from "+enumerate(names),
-			"A server reads from etcd what to probe. Check its load and its connection to etcd, then run `redoubt server restart "+names[0]+"`."),
+			"Just after a recovery, check again in a minute. If it lasts, check that server's load and its connection to etcd, then run `redoubt server restart "+names[0]+"`."),
 			[]condition.Level{{Severity: condition.Unknown, For: probe.Every}})
 	}
 }

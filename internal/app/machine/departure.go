@@ -138,7 +138,7 @@ func (d departure) describeRemoval(force bool) (effects []string) {
 	if d.survey.Up(d.server) {
 		effects = append(effects, fmt.Sprintf("Server %s hands over its primaries, closes its clients' connections, and deletes its data and keys.", name))
 		if path, isFile := strings.CutPrefix(d.key, "file:"); isFile {
-			effects = append(effects, fmt.Sprintf("The master key stays at %s if that is outside its data directory, or if another server shares that file and needs it.", path))
+			effects = append(effects, fmt.Sprintf("Its copy of the master key, %s, is deleted too, unless that file is outside its data directory or shared with another server.", path))
 		}
 	} else {
 		effects = append(effects, fmt.Sprintf("Server %s is down, so its data and keys stay on its disk.", name))

@@ -163,7 +163,7 @@ func (s *setup) identify(ctx context.Context) (err error) {
 
 func (s *setup) join(ctx context.Context) error {
 	var w peer.Welcome
-	report := func(why string) { s.log.Warn("cannot join yet; retrying", "why", why) }
+	report := func(why string) { s.log.Warn("cannot join yet; retrying", "timeout", joinTimeout, "why", why) }
 	if err := retry(ctx, joinTimeout, report, func(ctx context.Context) (err error) {
 		if err := s.checkClockForJoin(ctx); err != nil {
 			return err

@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"sync"
 	"time"
@@ -119,6 +120,9 @@ func (o *historyOptions) run(cmd *cobra.Command, s *target.Session, _ []string) 
 	o.format.explain(cmd.ErrOrStderr())
 	if found == 0 {
 		fmt.Fprintf(cmd.ErrOrStderr(), "No changes to %s were found.\n", output.AppendArg(nil, o.Key))
+		if slices.Contains(o.Key, '*') {
+			fmt.Fprintln(cmd.ErrOrStderr(), "This command takes one key. For a pattern, use `redoubt changes --match`.")
+		}
 	}
 	if searched.Oldest > 0 && truncated == nil {
 		truncated = []string{fmt.Sprintf("The log before entry %d", searched.Oldest)}

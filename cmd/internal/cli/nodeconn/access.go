@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/redis/go-redis/v9"
+	"github.com/redis/go-redis/v9/logging"
 	"github.com/spf13/cobra"
 
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/connect"
@@ -26,6 +27,9 @@ import (
 	"github.com/redoubtdb/redoubt/internal/app/restore"
 	"github.com/redoubtdb/redoubt/internal/crypto/tlsfiles"
 )
+
+// go-redis logs each failed dial to stderr, although it also returns the error.
+func init() { logging.Disable() }
 
 // replyTimeout is how long a node may take for one answer, a commit included.
 const replyTimeout = 30 * time.Second

@@ -1,6 +1,7 @@
 package target
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -141,7 +142,8 @@ func (t *Target) Resolve(cmd *cobra.Command) error {
 			}
 			return usage.Errorf(cmd, "%w", ErrNoCluster)
 		}
-		return fmt.Errorf("%w.\nStart it with `redoubt dev --dir %s`, point --dir at one that is running,\nor connect to a cluster with --cluster, --etcd and --store%s", err, t.Dir, t.serverHint())
+		return fmt.Errorf("%w.\nStart it with `redoubt dev --dir %s`, point --dir at one that is running,\nor connect to a cluster with --cluster, --etcd and --store%s", err, t.Dir,
+			cmp.Or(t.serverHint(), ".\nFor an installation of `redoubt server`, run this command on one of its servers"))
 	}
 	if err != nil {
 		return err

@@ -45,7 +45,9 @@ func Group(use, short, long string) *cobra.Command {
 			}
 			hint := ""
 			cmd.SuggestionsMinimumDistance = 2
-			if similar := cmd.SuggestionsFor(args[0]); len(similar) > 0 {
+			if cmd.Flags().Lookup(args[0]) != nil {
+				hint = fmt.Sprintf(", did you mean --%s?", args[0])
+			} else if similar := cmd.SuggestionsFor(args[0]); len(similar) > 0 {
 				hint = fmt.Sprintf(", did you mean %s?", strings.Join(similar, " or "))
 			}
 			return Errorf(cmd, "%s has no command %q%s", cmd.CommandPath(), args[0], hint)
