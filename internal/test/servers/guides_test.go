@@ -96,7 +96,6 @@ func TestGuidesToServers(t *testing.T) {
 	}})
 	app.writeAt(t, *app.options)
 
-	a.Run(0, "cluster", "update", "shop", "--engine-version", "v1.11.0", "--wait") // the new server has only that version
 	s.machines[2].PowerOff()
 	g.servers = append(g.servers, &machine{s.network.NewMachine("d", next), t})
 	g.follow("replace-a-server.md", nil)
