@@ -157,8 +157,10 @@ func (j job) command() []string {
 	// Results depend on programs that go test does not track.
 	args = append(args, "-count=1")
 	// A job of low priority can wait for the CPU during most of a run.
-	if args = append(args, "-timeout=60m"); j.short {
-		args = append(args, "-short")
+	if j.short {
+		args = append(args, "-timeout=60m", "-short")
+	} else {
+		args = append(args, "-timeout=3h")
 	}
 	if j.race {
 		args = append(args, "-race")
