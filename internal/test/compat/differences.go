@@ -8,6 +8,7 @@ var differences = []difference{
 	{file: "unit/lazyfree", test: "FLUSHDB ASYNC can reclaim memory in background", reason: noThread},
 	{file: "unit/lazyfree", test: "lazy free a stream with all types of metadata", reason: noThread},
 	{file: "unit/lazyfree", test: "lazy free a stream with deleted cgroup", reason: noThread},
+	{file: "unit/latency-monitor", test: "LATENCY of expire events are correctly collected", reason: "Expiring a set of a million members takes less than the 20 ms that the test expects"},
 	{file: "unit/type/incr", test: "INCR uses shared objects in the 0-9999 range", reason: "Keys share no values, so OBJECT REFCOUNT is always 1"},
 	{file: "unit/type/string", test: "trim on SET with big value", reason: "The test runs only with jemalloc"},
 	{file: "unit/querybuf", test: "query buffer resized correctly", reason: "The query buffer starts at 1 KiB, and at 16 KiB in Redis"},
