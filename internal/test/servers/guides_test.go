@@ -78,7 +78,7 @@ func TestGuidesToServers(t *testing.T) {
 		return
 	}
 	g, app := s.newGuideReader("")
-	a, next := s.machines[0], testenv.RedoubtOfVersion(t, t.TempDir(), "v1.11.0")
+	next := testenv.RedoubtOfVersion(t, t.TempDir(), "v1.11.0")
 
 	app.writeAt(t, *app.options) // not in the bucket yet
 	for _, do := range []func(*machine){func(m *machine) { m.Host.Freeze() }, (*machine).destroyEtcd, func(m *machine) { m.Host.Thaw() }} {
