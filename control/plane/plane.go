@@ -13,7 +13,6 @@ import (
 	"fmt"
 	"log/slog"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -131,16 +130,17 @@ func (p *Plane) Reconcile(ctx context.Context) error {
 	helpCtx, stopHelping := context.WithCancel(ctx)
 	defer stopHelping()
 	helping.Go(func() { p.cfg.Backup.Pool.Help(helpCtx) })
-	var leading atomic.Bool
 	if p.cfg.State != nil {
 		var saving sync.WaitGroup
 		defer saving.Wait()
-		saving.Go(func() { p.cfg.State.Run(ctx, leading.Load) })
+		saving.Go(func() { p.cfg.State.Run(ctx) })
 	}
 	err := reconcile.LeadIfFit(ctx, p.cfg.Etcd, p.cfg.ID, p.cfg.TTL, p.fit, func(ctx context.Context, f reconcile.Fence) error {
 		p.cfg.Logger.Info("this control plane was elected leader", "id", p.cfg.ID)
-		leading.Store(true)
-		defer leading.Store(false)
+		if p.cfg.State != nil {
+			p.cfg.State.SetLeading(true)
+			defer p.cfg.State.SetLeading(false)
+		}
 		var chores sync.WaitGroup
 		defer chores.Wait()
 		ctx, cancel := context.WithCancel(ctx)

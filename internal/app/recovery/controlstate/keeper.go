@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -25,7 +26,8 @@ const (
 
 // Keeper keeps the copy current for a running control plane, and tells it whether it may act. It is safe for concurrent use.
 type Keeper struct {
-	backup *Backup
+	backup  *Backup
+	leading atomic.Bool
 
 	mu       sync.Mutex
 	trusted  marker    // the latest one under which the control plane could act
@@ -114,14 +116,17 @@ func (k *Keeper) Save(ctx context.Context) error {
 	return err
 }
 
+// SetLeading tells Run whether this control plane is the elected one.
+func (k *Keeper) SetLeading(leading bool) { k.leading.Store(leading) }
+
 // Run saves each change until ctx ends. Only the leader polls the whole state. The others read it when the
 // control plane's own keys have changed, and at each audit of that watch.
-func (k *Keeper) Run(ctx context.Context, leads func() bool) {
+func (k *Keeper) Run(ctx context.Context) {
 	changes := etcdwatch.NewFlag(ctx, k.backup.etcd, controlPrefix)
 	defer changes.Close()
 	var logged time.Time
 	for ; ctx.Err() == nil; _ = cadence.Sleep(ctx, pollEvery) {
-		if !changes.Take() && !leads() && logged.IsZero() && k.mayAct(ctx) {
+		if !changes.Take() && !k.leading.Load() && logged.IsZero() && k.mayAct(ctx) {
 			continue
 		}
 		switch err := k.saveIfDue(ctx); {
