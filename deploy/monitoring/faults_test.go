@@ -208,7 +208,7 @@ func TestFaultsAreSeen(t *testing.T) {
 
 	t.Log("etcd is away, then the last node")
 	s.etcd.Kill(0)
-	prom.await(`redoubt_etcd_errors_total{node="b"}`)
+	prom.await(`redoubt_etcd_errors_total{node="b"} > 0`)
 	second.Kill()
 	prom.fires("NoPrimary")
 

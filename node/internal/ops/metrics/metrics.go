@@ -149,8 +149,9 @@ func (m *Metrics) Append(time.Duration, int, error) {}
 // Request observes a request to etcd.
 func (m *Metrics) Request(op string, d time.Duration, err error) {
 	m.etcdRequests.WithLabelValues(op).Observe(d.Seconds())
-	if err != nil {
-		m.etcdErrors.WithLabelValues(op).Inc()
+	// The series starts at zero, because rate() misses the errors with which one first appears.
+	if failures := m.etcdErrors.WithLabelValues(op); err != nil {
+		failures.Inc()
 	}
 }
 
