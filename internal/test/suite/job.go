@@ -41,6 +41,7 @@ type rule struct {
 
 	inCore    bool // `make test` runs these tests, although they belong to a support package
 	raceLater bool // `make ci` runs these concurrent tests without the race detector
+	raceAlone bool // with the race detector, these tests need every CPU
 }
 
 // A job is one run of go test on one package or a batch, a build step or a static check.

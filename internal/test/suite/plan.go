@@ -40,9 +40,10 @@ var plan = []rule{
 	{pkg: "node", tests: "TestLargeValues|TestUsageEqualRedis|TestACLEqualsRedis|TestParameterGroupsKnowSettings|TestAllOfTheVersionIsThere", kind: servers},
 
 	// Slow tests of the migration tool, the benchmark and the fault campaign's own parts.
+	{pkg: "bench", tests: "TestInstalled", kind: alone}, // refuses a measurement during which a lease was lost
 	{pkg: "bench", raceLater: true},
-	{pkg: "internal/app/importer", raceLater: true},
-	{pkg: "internal/app/exporter", tests: "TestStalledReplicaHoldsNothingBack", kind: servers}, // measures memory
+	{pkg: "internal/app/importer", raceLater: true, raceAlone: true},
+	{pkg: "internal/app/exporter", tests: "TestStalledReplicaHoldsNothingBack", kind: alone}, // snapshots 512 MiB within a time limit
 	{pkg: "internal/app/exporter", raceLater: true},
 	{pkg: "internal/test/faults/workload", tests: "TestModels.*", kind: compute},
 	{pkg: "internal/test/faults/workload", raceLater: true},

@@ -60,6 +60,9 @@ func (t tier) configure(jobs []job) []job {
 		j := &jobs[i]
 		j.short = t.basic() || t == ci
 		j.race = j.kind == concurrent && (t == all || t == ci && !j.raceLater)
+		if j.race && j.raceAlone {
+			j.kind = alone
+		}
 		if t == thresholds {
 			j.kind, j.checkptr = alone, false
 		}
