@@ -79,7 +79,7 @@ func TestSilentServerIsDeadOnceItsAgentIs(t *testing.T) {
 func TestRemovalNamesTheKeyFile(t *testing.T) {
 	d := departureOfA()
 	d.key = "file:/etc/master.key"
-	if text := strings.Join(d.describeRemoval(false), " "); !strings.Contains(text, "stays at /etc/master.key") {
+	if text := strings.Join(d.describeRemoval(false), " "); !strings.Contains(text, "/etc/master.key, is deleted too, unless") {
 		t.Error(text)
 	}
 }
