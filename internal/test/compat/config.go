@@ -33,7 +33,8 @@ func parseFlags(args []string, usage io.Writer) (*config, error) {
 	f.StringVar(&only, "only", "", "comma-separated patterns of files (unit/type/*, unit/scan), in place of all")
 	f.BoolVar(&c.baseline, "baseline", false, "measure the real redis-server again")
 	f.IntVar(&c.jobs, "j", 1, "files that run at the same time")
-	f.DurationVar(&c.stall, "stall", time.Minute, "a test that takes longer than this hangs")
+	// One test sends about 60,000 writes in sequence, each of which waits for the disk.
+	f.DurationVar(&c.stall, "stall", 3*time.Minute, "a test that takes longer than this hangs")
 	f.StringVar(&c.out, "out", "", "Markdown file whose generated part is replaced by the report")
 	f.BoolVar(&c.verbose, "v", false, "print every failed test with its whole error")
 	if err := f.Parse(args); err != nil {
