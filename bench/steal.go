@@ -83,12 +83,13 @@ func (r *referee) take(now func() ticks, measure func() (sample, error)) (sample
 	}
 }
 
-// write says what the host has done to the run, if anything.
+// write reports any CPU steal. The text also appears in the manual, below the table that it qualifies.
 func (r *referee) write(w io.Writer) {
 	if r.repeated > 0 {
-		fmt.Fprintf(w, "\n%d measurements were repeated, as the host took more than %.0f %% of the processors' time.\n", r.repeated, 100*mostStolen)
+		fmt.Fprintf(w, "\nMeasurements repeated because CPU steal exceeded %.0f %%: %d.\n", 100*mostStolen, r.repeated)
 	}
 	if r.disturbed > 0 {
-		fmt.Fprintf(w, "\n**The host disturbed %d of the %d measurements that count.** Run it again later, or with a longer -repeat.\n", r.disturbed, r.counted)
+		fmt.Fprintf(w, "\n**CPU steal exceeded %.0f %% in %d of the %d measurements used**, because the time for repeats (`-repeat`) ran out.\n",
+			100*mostStolen, r.disturbed, r.counted)
 	}
 }

@@ -30,8 +30,8 @@ func TestDisturbedMeasurementsAreRepeated(t *testing.T) {
 		want float64 // the measurement that counts
 		says string
 	}{
-		{time.Hour, 3, "2 measurements were repeated"},
-		{0, 1, "disturbed 1 of the 1 measurements"},
+		{time.Hour, 3, "repeated because CPU steal exceeded 5 %: 2."},
+		{0, 1, "in 1 of the 1 measurements used"},
 	} {
 		var now ticks
 		r := referee{left: c.left}
