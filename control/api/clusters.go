@@ -141,9 +141,14 @@ func engineFor(c *spec.Cluster, hosts []fleet.Host) (string, error) {
 		return spec.Problems{{Path: "engine_version", Message: fmt.Sprintf(format, args...)}}
 	}
 	asked := c.EngineVersion
-	switch {
+	// The other spelling is refused rather than corrected, because Terraform expects to read back the value that it sent.
+	switch bare := strings.TrimPrefix(asked, "v"); {
 	case asked != "" && slices.Contains(there, asked):
 		return asked, nil
+	case asked != "" && slices.Contains(there, "v"+bare):
+		return "", invalid("must be written as v%s, with the leading v", bare)
+	case asked != "" && slices.Contains(there, bare):
+		return "", invalid("must be written as %s, without the leading v", bare)
 	case len(there) == 0 && asked != "":
 		return "", invalid("no host has engine %s, because no host has registered: start `redoubt agent` on a host", asked)
 	case len(there) == 0:

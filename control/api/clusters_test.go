@@ -42,6 +42,7 @@ func TestEngineOfNewCluster(t *testing.T) {
 		{"one that is asked for", `"engine_version":"1.10.0"`, "1.10.0"},
 		{"one that no host has", `"engine_version":"9.9.9"`, "no host has engine 9.9.9; available: 1.2.0, 1.10.0"},
 		{"a prefix of one", `"engine_version":"1.2.0-rc1"`, "no host has engine 1.2.0-rc1; available: 1.2.0, 1.10.0"},
+		{"a needless v", `"engine_version":"v1.10.0"`, "must be written as 1.10.0, without the leading v"},
 		{"nonsense", `"engine_version":"newest"`, `must be a version such as 1.4.0, not "newest"`},
 	} {
 		a.Hosts.Set(half...)
@@ -51,6 +52,10 @@ func TestEngineOfNewCluster(t *testing.T) {
 		}
 	}
 	const plain = `{"name":"d","node_memory":"1GiB","acl_name":"open-access"`
+	a.Hosts.Set(fleet.Host{ID: "h1", AZ: "a", Engines: []string{"v1.11.0"}})
+	if got := engineOf(t, a, "POST", "/v1/clusters", plain+`,"engine_version":"1.11.0"}`); got != "must be written as v1.11.0, with the leading v" {
+		t.Errorf("a release without its v: %s", got)
+	}
 	a.Hosts.Set(apart...)
 	if got := engineOf(t, a, "POST", "/v1/clusters", plain+`}`); got != "no engine is on 2 hosts in any az: 1.10.0 is on 1, 1.2.0 is on 1: specify a version" {
 		t.Errorf("hosts have nothing in common: %s", got)

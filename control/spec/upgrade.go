@@ -29,8 +29,10 @@ type UpgradeStatus struct {
 func (s *ClusterStatus) CheckEngine(next string) Problems {
 	p := CheckEngineFloor(s.EngineVersion, next)
 	switch u := s.Upgrade; {
-	case len(p) == 0 || next != u.PreviousEngineVersion:
+	case len(p) == 0 || withV(next) != withV(u.PreviousEngineVersion):
 		return p
+	case next != u.PreviousEngineVersion:
+		return Problems{{Path: "engine_version", Message: fmt.Sprintf("must be written as %s for a rollback, not as %s", u.PreviousEngineVersion, next)}}
 	case u.RollbackObstacle != "":
 		return Problems{{Path: "engine_version", Message: fmt.Sprintf("cannot be rolled back to %s: %s", next, u.RollbackObstacle)}}
 	}

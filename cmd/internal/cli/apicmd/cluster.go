@@ -163,7 +163,7 @@ func clusterFlags(f *pflag.FlagSet) {
 	f.Int("num-replicas-per-shard", 1, "number of replicas per shard, up to 5")
 	f.String("parameter-group-name", spec.DefaultParameterGroup, "parameter group with the cluster's settings")
 	parameterFlags(f)
-	f.String("engine-version", "", "Redoubt version for the nodes, which a host must have installed (default: the newest that enough hosts have)")
+	f.String("engine-version", "", "Redoubt version for the nodes, such as v1.4.0, which a host must have installed (default: the newest that enough hosts have)")
 	f.String("upgrade-policy", "", "pinned keeps \"redoubt server\" from upgrading the cluster after its servers (default: automatic)")
 	f.StringSlice("availability-zones", nil, "availability zones for the nodes (default: all zones that have hosts)")
 	f.Int("snapshot-retention-limit", 0, "days to keep scheduled snapshots; 0 disables them")
