@@ -35,3 +35,12 @@ func TestHealthAdviceParses(t *testing.T) {
 		t.Error("no advice was found")
 	}
 }
+
+// Readers copy examples, so none of them may create a cluster that needs no password.
+func TestClusterCreateExamplesNeedALogin(t *testing.T) {
+	t.Parallel()
+	cmd, _, err := newRoot().Find([]string{"cluster", "create"})
+	if err != nil || !strings.HasPrefix(cmd.Example, "  redoubt cluster create shop --wait\n") || strings.Contains(cmd.Example, "open-access") {
+		t.Errorf("got %v and the examples:\n%s", err, cmd.Example)
+	}
+}

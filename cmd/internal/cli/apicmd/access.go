@@ -56,7 +56,7 @@ open-access ACL, it applies to every client that has not logged in.
 		createWith:  createUser,
 		extraFields: readPasswords,
 		facts:       referenceDetails,
-		example:     `--access-string 'on ~app:* +@read' --cluster shop`,
+		examples:    []string{`main --access-string 'on ~app:* +@read' --cluster shop`},
 		change:      `--access-string 'on ~app:* +@all'`,
 		heads:       []string{"NAME", "ACCESS STRING", "AUTHENTICATION", "PASSWORDS", "VERSION", "STATUS"},
 		row: func(r *wire.Resource[wire.User]) []string {
@@ -148,8 +148,8 @@ func NewACL() *cobra.Command {
 			f.StringSlice("user-names", nil, "complete list of the ACL's users; an update removes all others")
 			f.StringToString("tags", nil, "tags, as key=value pairs")
 		},
-		facts:   referenceDetails,
-		example: "--user-names alice,bob", change: "--add-user carol --remove-user bob",
+		facts:    referenceDetails,
+		examples: []string{"main --user-names alice,bob"}, change: "--add-user carol --remove-user bob",
 		updateFlags: memberFlags, edit: editMembers,
 		heads: []string{"NAME", "USERS", "VERSION", "STATUS"},
 		row: func(r *wire.Resource[spec.ACL]) []string {
@@ -185,7 +185,7 @@ empty.
 		},
 		extraFields: resetParameters,
 		facts:       referenceDetails,
-		example:     "--parameters maxclients=5000,timeout=300", change: "--parameters timeout=0 --reset maxclients",
+		examples:    []string{"main --parameters maxclients=5000,timeout=300"}, change: "--parameters timeout=0 --reset maxclients",
 		heads: []string{"NAME", "PARAMETERS", "VERSION", "STATUS"},
 		row: func(r *wire.Resource[spec.ParameterGroup]) []string {
 			var all []string

@@ -66,7 +66,7 @@ func clusterResources() *resourceCommands[spec.Cluster, spec.Cluster] {
 		extraFields:    clusterFields,
 		prepare:        prepareCluster,
 		createOnServer: createOnServer,
-		example:        "--node-memory 2GiB --acl-name open-access --wait",
+		examples:       []string{"shop --wait", "shop --node-memory 2GiB --acl-name apps --wait"},
 		change:         "--num-replicas-per-shard 2 --wait",
 		heads:          []string{"NAME", "STATUS", "ENDPOINT", "REPLICAS", "MEMORY", "ENGINE", "VERSION", "SHARDS"},
 		health:         wire.Health.OfCluster,
@@ -332,7 +332,7 @@ func snapshotResources() *resourceCommands[spec.Snapshot, spec.Snapshot] {
 		createFlags: func(f *pflag.FlagSet) {
 			f.String("cluster-name", "", "cluster to take the snapshot of")
 		},
-		example: "--cluster-name shop --wait", change: "--tags keep=yes",
+		examples: []string{"main --cluster-name shop --wait"}, change: "--tags keep=yes",
 		heads: []string{"NAME", "CLUSTER", "STATUS", "MADE", "SIZE", "KEYS"},
 		row:   snapshotRow,
 	}

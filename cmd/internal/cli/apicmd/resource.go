@@ -46,8 +46,8 @@ type resourceCommands[In, Out any] struct {
 	// createWith replaces Create, and createOnServer does so on a machine of `redoubt server`. Both may be nil, and so may report.
 	createWith, createOnServer func(*cobra.Command, *apiclient.Client, In) (made *wire.Resource[Out], report func(io.Writer), err error)
 
-	example string // of create's flags
-	change  string // of update's flags
+	examples []string // of create's arguments
+	change   string   // an example of update's flags
 	// async is set if changes complete after the API has responded.
 	async bool
 	// zero tells people what 0 means, by field.
@@ -139,10 +139,11 @@ func (r *resourceCommands[In, Out]) get() *cobra.Command {
 }
 
 func (r *resourceCommands[In, Out]) create() *cobra.Command {
+	start := "  " + r.path() + " create "
 	cmd := &cobra.Command{
 		Use: "create NAME", Short: "Create " + r.a,
 		Long:    strings.TrimSpace(r.about) + "\n\nOmitted flags take their default values, which the response shows.\n\n" + exit.Help,
-		Example: fmt.Sprintf("  %s create main %s", r.path(), r.example),
+		Example: start + strings.Join(r.examples, "\n"+start),
 		Args:    usage.OneArg("name"),
 	}
 	cmd.Flags().SortFlags = false
