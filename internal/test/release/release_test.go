@@ -122,6 +122,7 @@ func program(t *testing.T, r release) {
 		}
 	}
 	if *whole {
+		contains(t, run(t, path, "version"), "\ncommit   "+run(t, "git", "-C", testenv.Root(t), "rev-parse", "HEAD")[:8])
 		contains(t, read(t, path+".notices.txt"), "==== Go: LICENSE", "==== go.etcd.io/etcd/server/v3@", "Apache License")
 		f, err := elf.Open(path)
 		check(t, err)
