@@ -75,6 +75,20 @@ func restoreQuestion(s restore.Summary) string {
 	return question + "?"
 }
 
+// unmatched explains an empty plan whose patterns have found no difference, and is "" for any other. A plan reads only
+// the keys that were written since the restore point, so it cannot tell a wrong pattern from unchanged keys.
+func unmatched(s restore.Summary) string {
+	r := s.Basis.Request
+	if len(r.Match) == 0 || slices.Contains(r.Match, "*") || s.Changed.Count+s.Added.Count+s.Expired.Count > 0 {
+		return ""
+	}
+	text := strings.Join(selectionFlags(r), " ") + " matched no key that has been changed or deleted since then. Check the pattern and the time.\n"
+	if !strings.ContainsAny(strings.Join(r.Match, ""), "*?[") {
+		text += "--match compares whole keys. For a prefix, add *, as in --match 'user:*'.\n"
+	}
+	return text
+}
+
 func printRestorePlan(w io.Writer, s restore.Summary) error {
 	var text strings.Builder
 	fmt.Fprintf(&text, "Plan to restore to %s:\n", describePoint(s.Basis))
@@ -95,9 +109,7 @@ func printRestorePlan(w io.Writer, s restore.Summary) error {
 	line("leave", s.Expired, " whose TTL of that time has run out")
 	if s.Empty() {
 		text.WriteString("There is nothing to restore.\n")
-		if match := s.Basis.Request.Match; len(match) > 0 && !strings.ContainsAny(strings.Join(match, ""), "*?[") {
-			text.WriteString("--match compares whole keys. For a prefix, add *, as in --match 'user:*'.\n")
-		}
+		text.WriteString(unmatched(s))
 	} else if s.Bytes >= 1<<20 {
 		fmt.Fprintf(&text, "The data grows by about %s.\n", output.Size(s.Bytes))
 	}
