@@ -36,6 +36,11 @@ func (d *decider) observeUpgrade() {
 	d.checkRollback()
 }
 
+// notInstalled takes a version and a host. A server may have a file of that name that is really its own, newer program.
+const notInstalled = "version %s is not installed on server %s. Take the redoubt program from that version's package, and install it there " +
+	"as engines/%[1]s in the server's directory (on an agent's host, in --engines), even if that file exists. " +
+	"Or move all nodes off that server with `redoubt host drain %[2]s`. Then try again in a minute (see docs/operating/upgrading.md#rollback)"
+
 // checkRollback settles whether the cluster can return to its previous engine. Every host that could get one of its
 // nodes needs the real program.
 func (d *decider) checkRollback() {
@@ -49,7 +54,7 @@ func (d *decider) checkRollback() {
 		switch {
 		case !h.Alive || h.Draining || len(zones) > 0 && !slices.Contains(zones, h.AZ):
 		case h.EngineLevels[u.PreviousEngineVersion] == 0:
-			u.RollbackObstacle = fmt.Sprintf("host %s lacks the program of %s, or has a stand-in for it: install it among the host's engines, or drain the host (see docs/operating/upgrading.md#rollback)", h.ID, u.PreviousEngineVersion)
+			u.RollbackObstacle = fmt.Sprintf(notInstalled, u.PreviousEngineVersion, h.ID)
 			return
 		default:
 			u.RollbackObstacle = ""

@@ -44,7 +44,7 @@ func TestRollback(t *testing.T) {
 		change           func(*Input)
 		previous, reason string
 	}{
-		"a stand-in":              {begun, host("c2", func(h *Host) { delete(h.EngineLevels, old) }), old, "host c2 lacks the program"},
+		"a stand-in":              {begun, host("c2", func(h *Host) { delete(h.EngineLevels, old) }), old, "version " + old + " is not installed on server c2"},
 		"finalized":               {begun, finalized, "", "cannot read"},
 		"finalized in one region": {begun, func(in *Input) { in.Nodes[0].Upgrade.Agreed = level.Automatic + 1 }, "", "cannot read"},
 		"finalized meanwhile":     {back, finalized, "", "cannot read"},
