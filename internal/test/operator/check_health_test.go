@@ -14,7 +14,7 @@ import (
 
 // followAdvice does what `redoubt server ls` has told the operator to do, if anything. The checks make no other repair.
 func (w *world) followAdvice(m *machine, out string) (advised bool) {
-	if strings.Contains(out, "start the servers that are down") || strings.Contains(out, "Bring back or replace") {
+	if strings.Contains(out, "start the servers that are down") || strings.Contains(out, "if another voter fails. Bring back ") {
 		advised = true
 		for _, other := range m.others() {
 			if other.off {

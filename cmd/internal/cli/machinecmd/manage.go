@@ -92,7 +92,7 @@ that joins receives the master key.`,
 }
 
 const removed = `Server %s was removed. Its etcd users, its API token and all join tokens are revoked.
-To replace it, run ` + "`redoubt server token`" + ` on a server.
+%s
 
 Erase its disk. If that may be in the wrong hands, block the machine from the network,
 and rotate the secrets that it had:
@@ -103,6 +103,21 @@ and rotate the secrets that it had:
   - each cluster's CA: redoubt cluster rotate-ca NAME
   - the passwords of database users: redoubt user update NAME --password-file FILE
 Keep this order. New access keys go to all servers with: redoubt server set --access-keys FILE`
+
+// removalResult asks for a replacement only if the installation, as it was before the removal, has no server to spare.
+func removalResult(before roster.View, name string) string {
+	remaining := 0
+	for _, m := range before.Machines {
+		if m.Name != name && !m.Removing {
+			remaining++
+		}
+	}
+	next := "To replace it, run `redoubt server token` on a server."
+	if remaining >= roster.Voters {
+		next = fmt.Sprintf("%d servers remain, which is enough for redundancy. Check it with `redoubt server ls`.", remaining)
+	}
+	return fmt.Sprintf(removed, name, next)
+}
 
 func newRemove() *cobra.Command {
 	cmd := &cobra.Command{
@@ -119,7 +134,8 @@ room. After that wait, the removal finishes even if you interrupt it.`,
 	p := addDryRun(cmd)
 	force := cmd.Flags().Bool("force", false, "also stop a shard's last running node, which makes the shard unavailable")
 	return onInstallation(cmd, func(ctx context.Context, in *machine.Installation, args []string) error {
-		return p.conclude(in.Remove(ctx, args[0], *force, p.Preview), fmt.Sprintf(removed, args[0]))
+		result := removalResult(in.State.View, args[0])
+		return p.conclude(in.Remove(ctx, args[0], *force, p.Preview), result)
 	})
 }
 

@@ -124,13 +124,21 @@ func (s Survey) CheckRemove(m Machine) error {
 func (s Survey) Redundancy() (redundant bool, summary string) {
 	voters := len(s.With(Voter))
 	waiting := names(filter(s.With(Voter), func(m Machine) bool { return s.Statuses[m.ID].Problem != "" }))
+	running := filter(s.Machines, func(m Machine) bool { return s.Up(m) && !m.Removing })
+	spare := names(filter(running, func(m Machine) bool { return s.Role(m) != Voter }))
+	down := names(filter(s.With(Voter), func(m Machine) bool { return !s.Up(m) && !m.Removing }))
 	switch _, unhealthy := s.otherVoters(Machine{}); {
+	case voters == Voters && len(down) == 1 && len(spare) > 0:
+		return false, fmt.Sprintf("Degraded: writes stop if another voter fails. Bring back %s, or run `redoubt server remove %[1]s` so that %s gets its vote.",
+			down[0], strings.Join(spare, " or "))
 	case unhealthy != "":
 		return false, fmt.Sprintf("Degraded: writes stop if another voter fails. Bring back or replace %s.", unhealthy)
 	case voters >= Voters && len(waiting) > 0:
 		return false, fmt.Sprintf("Degraded: etcd has all its voters, but these servers are not ready: %s.", strings.Join(waiting, ", "))
 	case voters >= Voters:
 		return true, "Redundant: any one machine can fail."
+	case len(running) >= Voters:
+		return false, fmt.Sprintf("Not yet redundant: etcd has %d of %d voters. Enough machines are running, so it gets the rest once they have caught up.", voters, Voters)
 	}
 	return false, fmt.Sprintf("Not yet redundant: etcd has %d of %d voters. It gets the rest once %[2]d machines are running.", voters, Voters)
 }

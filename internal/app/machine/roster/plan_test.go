@@ -210,3 +210,19 @@ func TestParseToken(t *testing.T) {
 		}
 	}
 }
+
+func TestRedundancyNamesTheNextStep(t *testing.T) {
+	for machines, want := range map[string]string{
+		"a:voter b:voter c:voter,down":        "Bring back or replace c.",
+		"a:voter b:voter c:voter,down d:down": "Bring back or replace c.",
+		"a:voter b:voter c:voter,down d":      "Bring back c, or run `redoubt server remove c` so that d gets its vote.",
+		"a:voter b:voter c:voter,down d e":    "so that d or e gets its vote.",
+		"a:voter b:voter c:removing d:down":   "once 3 machines are running.",
+		"a:voter b:voter d":                   "once they have caught up.",
+		"a:voter b:voter d:learner":           "once they have caught up.",
+	} {
+		if redundant, summary := survey(machines).Redundancy(); redundant || !strings.HasSuffix(summary, want) {
+			t.Errorf("%s: got %q, want %q at the end", machines, summary, want)
+		}
+	}
+}
