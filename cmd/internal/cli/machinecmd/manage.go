@@ -3,6 +3,7 @@ package machinecmd
 import (
 	"context"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -81,14 +82,27 @@ that joins receives the master key.`,
 			return usage.Errorf(cmd, "--ttl must be positive and at most a year, not %v", *ttl)
 		}
 		join, err := joinCommand(ctx, in, *ttl)
-		if err == nil {
-			_, err = fmt.Fprintln(cmd.OutOrStdout(), join)
+		if err != nil {
+			return err
 		}
-		if err == nil && output.IsTerminal(cmd.OutOrStdout()) { // scripts run all of the output
-			_, err = fmt.Fprint(cmd.OutOrStdout(), zoneNote(in.State))
-		}
-		return err
+		return printJoin(cmd, in.State.View, join)
 	})
+}
+
+// printJoin prints a join command. Scripts run all of stdout, or take the last line of both streams, so the reminder of
+// the zones goes first, and to stderr.
+func printJoin(cmd *cobra.Command, v roster.View, join string) error {
+	var zones []string
+	for _, m := range v.Machines {
+		if m.HasZone() {
+			zones = append(zones, m.Name+" in "+m.AZ)
+		}
+	}
+	if len(zones) > 0 {
+		cmd.PrintErrf("The servers have zones (%s). Add --az with the new machine's zone to this command, because it cannot be set after the join.\n", strings.Join(zones, ", "))
+	}
+	_, err := fmt.Fprintln(cmd.OutOrStdout(), join)
+	return err
 }
 
 const removed = `Server %s was removed. Its etcd users, its API token and all join tokens are revoked.
