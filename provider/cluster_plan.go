@@ -175,7 +175,7 @@ func (r *clusterResource) checkFinal(ctx context.Context, final string, diags *d
 	switch {
 	case err == nil:
 		diags.AddAttributeError(path.Root("final_snapshot_name"), "The final snapshot already exists",
-			fmt.Sprintf("Snapshot %s exists and will not be overwritten. Set another final_snapshot_name and apply that first, or delete the snapshot.", final))
+			fmt.Sprintf("Snapshot %s exists and will not be overwritten. Set another final_snapshot_name and apply that first, or delete the snapshot with `redoubt snapshot delete %[1]s`.", final))
 	case !errors.As(err, &gone):
 		attributes{}.errored(diags, "The final snapshot could not be checked", err)
 	}

@@ -151,7 +151,7 @@ func TestReplacementIsRefused(t *testing.T) {
 		resource.TestStep{Config: cluster("port = 7000\nfinal_snapshot_name = \"last\""), ConfigPlanChecks: action(main, plancheck.ResourceActionReplace)},
 		// The name is taken now, by the snapshot of the cluster before.
 		resource.TestStep{Config: cluster("port = 7001\nfinal_snapshot_name = \"last\""), PlanOnly: true, ExpectError: words("The final snapshot already exists")},
-		resource.TestStep{Config: cluster("port = 7001\nprevent_data_loss = false\nfinal_snapshot_name = \"later\""), PlanOnly: true, ExpectError: words("The final snapshot already exists")},
+		resource.TestStep{Config: cluster("port = 7001\nprevent_data_loss = false\nfinal_snapshot_name = \"later\""), PlanOnly: true, ExpectError: words("`redoubt snapshot delete last`")},
 		resource.TestStep{Config: cluster("port = 7000\nprevent_data_loss = false")},
 		resource.TestStep{Config: cluster("port = 7001\nprevent_data_loss = false"), ConfigPlanChecks: action(main, plancheck.ResourceActionReplace)},
 	)
