@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/http"
+	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"strings"
@@ -94,6 +96,16 @@ func TestOrderOfCredentials(t *testing.T) {
 		if !strings.Contains(got, c.want) || strings.Contains(got, "hunter2") {
 			t.Errorf("%s=%s: got %q, want %q", c.name, c.value, got, c.want)
 		}
+	}
+}
+
+func TestDamagedGoogleKeyIsNamed(t *testing.T) {
+	c, err := Google(Given{Key: `{"type": "service_account", "client_email": "a@b.invalid", "token_uri": "http://127.0.0.1:1", "private_key": "hunter2"}`})
+	if err == nil {
+		err = c.Authorize(httptest.NewRequest(http.MethodGet, "/", nil))
+	}
+	if got := fmt.Sprint(err); !strings.Contains(got, "private_key is damaged") || strings.Contains(got, "asn1") || strings.Contains(got, "hunter2") {
+		t.Error(got)
 	}
 }
 

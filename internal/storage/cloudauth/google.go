@@ -3,7 +3,10 @@ package cloudauth
 import (
 	"cmp"
 	"context"
+	"crypto/rsa"
+	"crypto/x509"
 	"encoding/json"
+	"encoding/pem"
 	"errors"
 	"fmt"
 	"net/http"
@@ -56,6 +59,32 @@ type googleFile struct {
 	Type       google.CredentialsType `json:"type"`
 	KeyID      string                 `json:"private_key_id"`
 	PrivateKey string                 `json:"private_key"`
+	Email      string                 `json:"client_email"`
+}
+
+// check names what keeps a service account's key from signing. Its errors quote nothing.
+func (f googleFile) check() error {
+	switch {
+	case f.Type != google.ServiceAccount:
+	case f.Email == "":
+		return errors.New("the service account's key has no client_email: use the JSON file as Google issued it")
+	case !isRSAKey(f.PrivateKey):
+		return errors.New("the service account's private_key is damaged or missing: use the JSON file as Google issued it, or create a new key")
+	}
+	return nil
+}
+
+func isRSAKey(text string) bool {
+	block, _ := pem.Decode([]byte(text))
+	if block == nil {
+		return false
+	}
+	key, err := x509.ParsePKCS8PrivateKey(block.Bytes)
+	if err != nil {
+		key, err = x509.ParsePKCS1PrivateKey(block.Bytes)
+	}
+	_, isRSA := key.(*rsa.PrivateKey)
+	return err == nil && isRSA
 }
 
 func googleKey(source string, text []byte) (Credential, error) {
@@ -64,6 +93,9 @@ func googleKey(source string, text []byte) (Credential, error) {
 		return nil, fmt.Errorf("%s does not hold Google credentials in JSON", source)
 	}
 	return sharedBearer(source, func(ctx context.Context) (*oauth2.Token, error) {
+		if err := f.check(); err != nil { // only here, because parsing the key is too slow for each request
+			return nil, err
+		}
 		c, err := google.CredentialsFromJSONWithType(ctx, text, f.Type, googleScope)
 		if err != nil {
 			return nil, err
@@ -72,12 +104,18 @@ func googleKey(source string, text []byte) (Credential, error) {
 	}, string(text)), nil
 }
 
-// GoogleKeyID returns the ID of a service account's key. It refuses other kinds of credentials, which depend on one
-// machine's files and programs. Its errors quote nothing.
+// GoogleKeyID returns the ID of a service account's key. It refuses a damaged key, and other kinds of credentials,
+// which depend on one machine's files and programs. Its errors quote nothing.
 func GoogleKeyID(text string) (string, error) {
 	var f googleFile
-	if json.Unmarshal([]byte(text), &f) != nil || f.Type != google.ServiceAccount || f.KeyID == "" || f.PrivateKey == "" {
+	if json.Unmarshal([]byte(text), &f) != nil || f.Type != google.ServiceAccount {
 		return "", errors.New("it is not the JSON key of a Google service account")
+	}
+	if f.KeyID == "" {
+		return "", errors.New("the service account's key has no private_key_id: use the JSON file as Google issued it")
+	}
+	if err := f.check(); err != nil {
+		return "", err
 	}
 	return f.KeyID, nil
 }

@@ -2,11 +2,16 @@ package home
 
 import (
 	"cmp"
+	"crypto/rand"
+	"crypto/rsa"
+	"crypto/x509"
+	"encoding/pem"
 	"errors"
 	"fmt"
 	"maps"
 	"os"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/redoubtdb/redoubt/internal/storage/cloudauth"
@@ -20,9 +25,35 @@ func clearEnv(t *testing.T) {
 	}
 }
 
+func googleKey(t *testing.T, id string) string {
+	key, err := rsa.GenerateKey(rand.Reader, 1024)
+	if err != nil {
+		t.Fatal(err)
+	}
+	der, err := x509.MarshalPKCS8PrivateKey(key)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return fmt.Sprintf("{\n"+`"type": "service_account", "client_email": "a@b.invalid", "token_uri": "http://127.0.0.1:1", "private_key_id": %q, "private_key": %q}`,
+		id, pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: der}))
+}
+
+func TestFaultyGoogleKeyIsRefused(t *testing.T) {
+	good := googleKey(t, "id")
+	for want, text := range map[string]string{
+		"has no client_email":    strings.Replace(good, "client_email", "other", 1),
+		"has no private_key_id":  strings.Replace(good, "private_key_id", "other", 1),
+		"private_key is damaged": strings.Replace(good, `\nMII`, `\nAII`, 1),
+	} {
+		if _, err := (Shared{Store: "gs://data"}).ParseAccessKey(text); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("got %v, want %q", err, want)
+		}
+	}
+}
+
 func TestKeysOfGoogleAndAzure(t *testing.T) {
 	for store, format := range map[string]string{
-		"gs://data":          "{\n" + `"type": "service_account", "private_key_id": "%s", "private_key": "a b"}`,
+		"gs://data":          googleKey(t, "%s"),
 		"azblob://shop/data": cloudauth.FormatAzureKey("shop", "%s"),
 	} {
 		dir, shared := Dir(t.TempDir()), Shared{Store: store}
