@@ -23,8 +23,8 @@ var (
 	// or says that it does not know how not to.
 	ErrNoConditions = errors.New("s3segments: this object storage does not support conditional writes (If-None-Match), " +
 		"which protect the log from being written over: use a service or version that supports them")
-	// ErrConfig: a Config cannot be used.
-	ErrConfig = errors.New("s3segments: invalid configuration")
+	// ErrConfig: a Config cannot be used. Its text omits the package, because it reports a user's mistake.
+	ErrConfig = errors.New("invalid configuration")
 )
 
 // MissingError names the entries that no segment holds. It is an ErrMissing.
