@@ -56,7 +56,7 @@ type azureBackend struct {
 func newAzureBackend(c Config, l storeurl.Location, client *http.Client) *azureBackend {
 	account := strings.TrimRight(cmp.Or(c.Endpoint, "https://"+l.Account+".blob.core.windows.net"), "/")
 	if c.PathStyle && c.Endpoint != "" {
-		account += "/" + l.Account
+		account = withoutAccount(account, l.Account) + "/" + l.Account
 	}
 	b := &azureBackend{container: account + "/" + l.Bucket}
 	b.restClient = restClient{http: client, readError: b.readAzureError}
@@ -64,6 +64,15 @@ func newAzureBackend(c Config, l storeurl.Location, client *http.Client) *azureB
 		b.credential = func() (cloudauth.Credential, error) { return cloudauth.Azure(l.Account, c.given()) }
 	}
 	return b
+}
+
+// withoutAccount removes the account from the end of a path-style endpoint, where Azurite's connection strings have it.
+func withoutAccount(endpoint, account string) string {
+	trimmed := strings.TrimRight(endpoint, "/")
+	if u, err := url.Parse(trimmed); err == nil && account != "" && strings.HasSuffix(u.Path, "/"+account) {
+		return strings.TrimSuffix(trimmed, "/"+account)
+	}
+	return endpoint
 }
 
 // readAzureError also adopts the service's time if a request was refused for its date, as the AWS SDK does.

@@ -35,6 +35,9 @@ func (c Config) At(other string) Config {
 	if storeurl.ServiceOf(own) != storeurl.ServiceOf(other) || !c.PathStyle {
 		c.Endpoint, c.PathStyle, c.DialTLS = "", false, nil
 	}
+	if l, err := storeurl.Parse(own); err == nil {
+		c.Endpoint = withoutAccount(c.Endpoint, l.Account)
+	}
 	return c
 }
 

@@ -349,3 +349,24 @@ func TestLateDeletionHasAnOldSignature(t *testing.T) {
 		t.Errorf("signed at %v: %v", signed, err)
 	}
 }
+
+func TestAzureEndpointMayEndWithTheAccount(t *testing.T) {
+	for endpoint, want := range map[string]string{
+		"http://azurite:10000":          "http://azurite:10000",
+		"http://azurite:10000/account":  "http://azurite:10000",
+		"http://azurite:10000/account/": "http://azurite:10000",
+		"http://proxy/myaccount":        "http://proxy/myaccount",
+		"http://account":                "http://account",
+	} {
+		own := Config{URL: onAzure, Endpoint: endpoint, PathStyle: true, Anonymous: true}
+		for path, c := range map[string]Config{"/account/container": own, "/other/container": own.At("azblob://other/container")} {
+			s, err := OpenStore(t.Context(), c)
+			if err != nil {
+				t.Fatal(err)
+			}
+			if got := s.backend.(*azureBackend).container; got != want+path {
+				t.Errorf("%s at %s is %s", c.URL, endpoint, got)
+			}
+		}
+	}
+}

@@ -12,7 +12,7 @@ import (
 // At returns the options for another store, see s3segments.Config.At.
 func (c Options) At(store string) Options {
 	other := s3segments.Config{URL: c.Store, Endpoint: c.Endpoint, PathStyle: c.PathStyle, AccessKey: c.AccessKey, SecretKey: c.SecretKey}.At(store)
-	if other.Endpoint != c.Endpoint {
+	if other.Endpoint == "" && c.Endpoint != "" {
 		c.StoreCA = ""
 	}
 	c.Store, c.Endpoint, c.PathStyle, c.AccessKey, c.SecretKey = store, other.Endpoint, other.PathStyle, other.AccessKey, other.SecretKey
