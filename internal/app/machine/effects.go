@@ -88,9 +88,26 @@ func (in *Installation) previewRevision(ctx context.Context, s roster.Survey, wa
 		}
 		restarts = append(restarts, waiting...)
 	}
-	p.Show(slices.Concat(describeValues(was.Values(from), next.Values(to)), describeOptions(was.Amendments, next.Amendments),
-		describeAddresses(from, to), restarts))
+	p.Show(slices.Concat(in.describeKey(was.AccessKey, next.AccessKey), describeValues(was.Values(from), next.Values(to)),
+		describeOptions(was.Amendments, next.Amendments), describeAddresses(from, to), restarts))
 	return deferred, nil
+}
+
+// describeKey names a change of the access key. Until a revision sets one, the former key is that of --init, which
+// only the machine's own secrets have.
+func (in *Installation) describeKey(was, next *home.AccessKey) []string {
+	if next == nil {
+		return nil
+	}
+	if was == nil {
+		secrets, _ := in.Dir.Secrets() // the change does not depend on them
+		key, _ := secrets.SavedKey(in.State.Shared)
+		was = &key
+	}
+	if was.ID != "" && was.ID == next.ID && was.Secret != next.Secret { // on Azure, the ID is the account
+		return []string{fmt.Sprintf("access-keys changes to another key of %s.", next.ID)}
+	}
+	return describeValues(map[string]string{"access-keys": was.ID}, map[string]string{"access-keys": next.ID})
 }
 
 // describeValues names each former value, which undoes the change.

@@ -56,3 +56,30 @@ func TestDescribeOptions(t *testing.T) {
 		t.Errorf("without a change: %q", got)
 	}
 }
+
+func TestDescribeKeyKnowsTheKeyOfInit(t *testing.T) {
+	const s3, azure = "s3://data", "azblob://shopwest/data"
+	saved := map[string]string{"AWS_ACCESS_KEY_ID": "old", "AWS_SECRET_ACCESS_KEY": "1", "AZURE_STORAGE_ACCOUNT": "shopwest", "AZURE_STORAGE_KEY": "1"}
+	for _, c := range []struct {
+		store     string
+		env       map[string]string
+		was, next *home.AccessKey
+		want      string
+	}{
+		{s3, saved, nil, nil, ""},
+		{s3, saved, nil, &home.AccessKey{ID: "old", Secret: "1"}, ""},
+		{s3, saved, nil, &home.AccessKey{ID: "new", Secret: "2"}, "access-keys changes from old to new."},
+		{s3, saved, nil, &home.AccessKey{}, "access-keys changes from old to the default."},
+		{s3, saved, &home.AccessKey{}, &home.AccessKey{ID: "new", Secret: "2"}, "access-keys changes from the default to new."},
+		{s3, nil, nil, &home.AccessKey{ID: "new", Secret: "2"}, "access-keys changes from the default to new."},
+		{azure, saved, nil, &home.AccessKey{ID: "shopwest", Secret: "2"}, "access-keys changes to another key of shopwest."},
+	} {
+		in := Installation{Dir: home.Dir(t.TempDir()), State: home.State{Shared: home.Shared{Store: c.store}}}
+		if err := in.Dir.SaveSecrets(home.Secrets{Env: c.env}); err != nil {
+			t.Fatal(err)
+		}
+		if got := strings.Join(in.describeKey(c.was, c.next), " "); got != c.want {
+			t.Errorf("got %q, want %q", got, c.want)
+		}
+	}
+}

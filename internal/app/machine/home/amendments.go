@@ -55,8 +55,7 @@ func (s *Shared) textFields() map[string]*string {
 
 // Values returns what the operator can set, by name, on a machine with these shared settings. It has no secret.
 func (a Amendments) Values(s Shared) map[string]string {
-	key, _ := a.SharedKey()
-	all := map[string]string{"access-keys": key.ID, "store-path-style": fmt.Sprint(s.StorePathStyle), MovesSetting: a.AutomaticMoves()}
+	all := map[string]string{"store-path-style": fmt.Sprint(s.StorePathStyle), MovesSetting: a.AutomaticMoves()}
 	for name, field := range s.textFields() {
 		all[name] = *field
 	}

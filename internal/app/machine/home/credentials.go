@@ -134,6 +134,12 @@ func (a Amendments) SharedKey() (AccessKey, bool) {
 	return *a.AccessKey, a.AccessKey.usable()
 }
 
+// SavedKey returns the access key that this machine has saved for the store: that of its setup, or a later SharedKey.
+func (s Secrets) SavedKey(shared Shared) (AccessKey, bool) {
+	key := shared.NoKey().in(s.Env)
+	return key, key.usable()
+}
+
 // UseSharedKey replaces the credentials in this process's environment with the SharedKey.
 func (a Amendments) UseSharedKey() (err error) {
 	key, shared := a.SharedKey()
