@@ -82,6 +82,24 @@ func (e cutConnection) Is(target error) bool {
 
 func (e cutConnection) As(target any) bool { return errors.As(e.error, target) }
 
+// requestError is the error of a request, and remembers its Store.
+type requestError struct {
+	store   *Store
+	request string
+	cause   error
+}
+
+func (e *requestError) Error() string { return e.request + ": " + e.cause.Error() }
+func (e *requestError) Unwrap() error { return e.cause }
+
+func (s *Store) failure(request string, cause error) error { return &requestError{s, request, cause} }
+
+// Caused reports whether err is from a request of this Store. A caller with two stores can then name the one that failed.
+func (s *Store) Caused(err error) bool {
+	e, ok := errors.AsType[*requestError](err)
+	return ok && e.store == s
+}
+
 // do runs f until it succeeds, fails for good, or has used up its attempts.
 // size is how many bytes an attempt sends. The error says what was being done,
 // and wraps the last attempt's.
@@ -117,7 +135,7 @@ func (s *Store) retry(ctx context.Context, r request) (failed bool, _ error) {
 			err = fmt.Errorf("%w (%v): %w", errNoAnswer, time.Since(start).Round(time.Millisecond), err)
 		}
 		if errors.Is(err, errHeldBack) {
-			return false, fmt.Errorf("%s %s: %w", op, what, err)
+			return false, s.failure(op+" "+what, err)
 		}
 		if err == nil || isAnswer(err) {
 			var fault error
@@ -129,12 +147,12 @@ func (s *Store) retry(ctx context.Context, r request) (failed bool, _ error) {
 				s.outageEnds()
 			}
 			if err != nil {
-				return false, fmt.Errorf("%s %s: %w", op, what, err)
+				return false, s.failure(op+" "+what, err)
 			}
 			return false, nil
 		}
 		if ctx.Err() != nil {
-			return false, fmt.Errorf("%s %s: %w", op, what, errors.Join(context.Cause(ctx), err))
+			return false, s.failure(op+" "+what, errors.Join(context.Cause(ctx), err))
 		}
 		s.metrics.Request(op, time.Since(start), err)
 		again := retryable(err)
@@ -146,11 +164,11 @@ func (s *Store) retry(ctx context.Context, r request) (failed bool, _ error) {
 			s.outageGoesOn(err, false)
 		}
 		if n == r.attempts || !again {
-			return true, fmt.Errorf("%s %s (attempt %d): %w", op, what, n, err)
+			return true, s.failure(fmt.Sprintf("%s %s (attempt %d)", op, what, n), err)
 		}
 		s.log.Debug("s3 request failed, retrying", "op", op, "object", what, "attempt", n, "err", err)
 		if cause := backoff.Sleep(ctx, s.pause(n, err)); cause != nil {
-			return false, fmt.Errorf("%s %s: %w", op, what, errors.Join(cause, err))
+			return false, s.failure(op+" "+what, errors.Join(cause, err))
 		}
 	}
 }

@@ -1,6 +1,7 @@
 package snapshotcmd
 
 import (
+	"errors"
 	"fmt"
 
 	"github.com/spf13/cobra"
@@ -12,6 +13,7 @@ import (
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/usage"
 	"github.com/redoubtdb/redoubt/internal/storage/bucketkeys"
 	"github.com/redoubtdb/redoubt/internal/storage/region/mirror"
+	"github.com/redoubtdb/redoubt/s3segments"
 	"github.com/redoubtdb/redoubt/snapshot"
 )
 
@@ -52,7 +54,7 @@ To restore the copy, use "redoubt snapshot import --from-cluster" with that buck
 		job.Progress = p.Snapshot
 		m, err := mirror.CopySnapshot(cmd.Context(), s.History(), args[0], job)
 		if p.Done(); err != nil {
-			return err
+			return copyError(err, s.Store, job.To)
 		}
 		if *asJSON {
 			return output.JSON(cmd.OutOrStdout(), m)
@@ -61,4 +63,15 @@ To restore the copy, use "redoubt snapshot import --from-cluster" with that buck
 		return err
 	})
 	return cmd
+}
+
+// copyError names the store that has failed, because a request's error has only a key, which is the same in both.
+func copyError(err error, from, to *s3segments.Store) error {
+	switch {
+	case to.Caused(err):
+		return fmt.Errorf("destination %s: %w", to.URL(""), err)
+	case from.Caused(err), errors.Is(err, snapshot.ErrNotFound):
+		return fmt.Errorf("source %s: %w", from.URL(""), err)
+	}
+	return err
 }
