@@ -5,7 +5,33 @@ import (
 	"testing"
 
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/clitest"
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/exit"
+	"github.com/redoubtdb/redoubt/internal/test/keytest"
 )
+
+func TestCopyIsVerifiedWithoutEtcd(t *testing.T) {
+	t.Parallel()
+	c, key := newClusterWithoutEtcd(t), keytest.File(t)
+	c.newEtcd(t)
+	aof := clitest.ConfFile(t, "*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$1\r\nv\r\n")
+	mustCLI(t, "snapshot", "import", aof, "--name", "monday", "--config", c.config, "--encryption-key", key, "--encrypt-snapshots")
+	mustCLI(t, "snapshot", "copy", "monday", "--config", c.config, "--to", "s3://shop-redoubt/archive", "--to-endpoint", c.s3.URL(), "--to-path-style")
+	verify := []string{"snapshot", "verify", "monday", "--cluster", "shop", "--store", "s3://shop-redoubt/archive", "--store-endpoint", c.s3.URL(), "--store-path-style"}
+	for _, c := range []struct {
+		flags []string
+		code  int
+		want  []string
+	}{
+		{[]string{"--encryption-key", key}, exit.OK, []string{"monday: ok", "1 key", "the log head in etcd was not checked"}},
+		{[]string{"--encryption-key", key, "--replay"}, exit.Usage, []string{"--replay needs --etcd"}},
+		{nil, exit.Usage, []string{"encryption-key"}},
+	} {
+		stdout, stderr, code := cli(t, append(verify, c.flags...)...)
+		if clitest.WantContains(t, "verify", stdout+stderr, c.want...); code != c.code {
+			t.Errorf("%v: exit code %d", c.flags, code)
+		}
+	}
+}
 
 func TestCopyErrorsNameTheSide(t *testing.T) {
 	t.Parallel()

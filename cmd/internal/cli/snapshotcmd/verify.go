@@ -37,8 +37,12 @@ two, and compares the digests. If that part of the log has been cleaned up, as i
 has for the oldest snapshot, the command says so and skips the replay. The replay needs
 memory for a whole shard.
 
+With --store but no --etcd, the command verifies what that store holds, such as a copy
+made by "redoubt snapshot copy". It does not check the log head, and refuses --replay.
+
 ` + exit.Help,
-		Example: "  redoubt snapshot verify first\n  redoubt snapshot verify --replay --json",
+		Example: "  redoubt snapshot verify first\n  redoubt snapshot verify --replay --json\n" +
+			"  redoubt snapshot verify first --cluster shop --store s3://shop-archive/prod --encryption-key file:master.key",
 		Args: func(cmd *cobra.Command, args []string) error {
 			if len(args) > 1 {
 				return usage.Errorf(cmd, "%s takes one snapshot name, or none for all", cmd.CommandPath())
@@ -49,7 +53,16 @@ memory for a whole shard.
 	replay := cmd.Flags().Bool("replay", false, "also rebuild the data from the log and compare the digests")
 	asJSON := output.AddJSONFlag(cmd)
 	t := target.AddFlags(cmd)
+	t.Prepare = func(*cobra.Command) error {
+		t.EtcdOptional = t.Conn.Store != "" && len(t.Conn.Etcd) == 0
+		return nil
+	}
 	cmd.RunE = target.Run(t, func(cmd *cobra.Command, s *target.Session, args []string) error {
+		if s.Etcd == nil && *replay {
+			return usage.Errorf(cmd, "--replay needs --etcd, because the log may continue there. A copy has no log, so verify it without --replay")
+		} else if s.Etcd == nil {
+			fmt.Fprintln(cmd.ErrOrStderr(), "Note: without --etcd, this verifies only what the store holds; the log head in etcd was not checked.")
+		}
 		names := args
 		if len(names) == 0 {
 			all, err := s.Repo().List(cmd.Context())
@@ -92,9 +105,12 @@ memory for a whole shard.
 // in its result, the error is for what keeps it from being looked at.
 func verifySnapshots(ctx context.Context, s *target.Session, names []string, replay bool, p *output.Progress) ([]VerifyResult, error) {
 	results := make([]VerifyResult, 0, len(names))
-	heads, err := s.Heads(ctx)
-	if err != nil {
-		return nil, err
+	var heads map[int]snapshot.Head
+	if s.Etcd != nil {
+		var err error
+		if heads, err = s.Heads(ctx); err != nil {
+			return nil, err
+		}
 	}
 	for _, name := range names {
 		done, err := s.Repo().Verify(ctx, name, snapshot.VerifyOptions{Replay: replay, Heads: heads, Progress: p.Snapshot})
