@@ -169,6 +169,12 @@ func isRefusal(err error) bool {
 		r != nil && (r.StatusCode == http.StatusForbidden || r.StatusCode == http.StatusUnauthorized)
 }
 
+// Unauthorized reports whether a request had no credentials, or the service has refused them.
+func Unauthorized(err error) bool {
+	_, unsigned := errors.AsType[*CredentialsError](err)
+	return unsigned || isRefusal(err)
+}
+
 // filesState tells whether a file of the SDK's has changed.
 func filesState() string {
 	var state strings.Builder

@@ -1,11 +1,15 @@
 package cli
 
 import (
+	"net/http"
+	"net/http/httptest"
+	"path/filepath"
 	"strings"
 	"testing"
 
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/clitest"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/exit"
+	"github.com/redoubtdb/redoubt/internal/app/machine/home"
 	"github.com/redoubtdb/redoubt/internal/test/keytest"
 )
 
@@ -47,4 +51,40 @@ func TestCopyErrorsNameTheSide(t *testing.T) {
 		_, stderr, _ := cli(t, append([]string{"snapshot", "copy", "--config", c.config, "--to-endpoint", c.s3.URL(), "--to-path-style"}, strings.Fields(args)...)...)
 		clitest.WantContains(t, args, stderr, want)
 	}
+}
+
+func TestServersKeyGoesOnlyToItsOwnEndpoint(t *testing.T) {
+	own, dir := newClusterWithoutEtcd(t).s3.URL(), home.Dir(t.TempDir())
+	other := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		t.Errorf("another endpoint has received %s", r.Header.Get("Authorization"))
+		w.WriteHeader(http.StatusForbidden)
+	}))
+	defer other.Close()
+	metadata := httptest.NewServer(http.NotFoundHandler())
+	defer metadata.Close()
+	for name, value := range map[string]string{
+		home.Env: string(dir), "AWS_ACCESS_KEY_ID": "", "AWS_SECRET_ACCESS_KEY": "", "AWS_EC2_METADATA_SERVICE_ENDPOINT": metadata.URL,
+		"AWS_SHARED_CREDENTIALS_FILE": filepath.Join(t.TempDir(), "none"), "AWS_CONFIG_FILE": filepath.Join(t.TempDir(), "none"),
+	} {
+		t.Setenv(name, value)
+	}
+	state := home.State{Shared: home.Shared{Store: "s3://first/prod", StoreEndpoint: own, StorePathStyle: true}}
+	state.View.Generation = 1
+	if err := dir.Save(state); err != nil {
+		t.Fatal(err)
+	}
+	if err := dir.SaveSecrets(home.Secrets{Env: map[string]string{"AWS_ACCESS_KEY_ID": testAccessKey, "AWS_SECRET_ACCESS_KEY": testSecretKey}}); err != nil {
+		t.Fatal(err)
+	}
+	list := func(endpoint string, want ...string) {
+		t.Helper()
+		stdout, stderr, _ := cli(t, "snapshot", "ls", "--cluster", "shop", "--store", "s3://shop-redoubt/archive", "--store-endpoint", endpoint, "--store-path-style")
+		clitest.WantContains(t, "ls at "+endpoint, stdout+stderr, want...)
+	}
+	list(own+"/", "There are no snapshots")
+	list(other.URL, "no credentials", "saved key was not used", "AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY")
+
+	t.Setenv("AWS_ACCESS_KEY_ID", "mine")
+	t.Setenv("AWS_SECRET_ACCESS_KEY", "wrong")
+	list(own, "the credentials are from AWS_ACCESS_KEY_ID")
 }

@@ -47,3 +47,22 @@ func UseServer(cmd *cobra.Command, src *flags.Sources) (used bool, err error) {
 	}
 	return true, nil
 }
+
+// UseServerKey gives a store that the user has named the saved key of this machine's server, where that is safe: see
+// home.Shared.SharesKeyWith. The key stays out of the environment, so no other store receives it.
+// The result is advice for a failure to authenticate, or "" if there is no saved key.
+func (c *Options) UseServerKey() (advice string) {
+	dir := home.Find()
+	state, noServer := dir.Load()
+	secrets, unreadable := dir.Secrets()
+	key, saved := secrets.SavedKey(state.Shared)
+	if noServer != nil || unreadable != nil || !saved { // only root can read them, and other users have their own
+		return ""
+	}
+	variables := home.Shared{Store: c.Store}.KeyVariables()
+	if !state.Shared.SharesKeyWith(c.Store, c.Endpoint) {
+		return fmt.Sprintf("The server's saved key was not used for this --store. To supply a key, set %s", variables)
+	}
+	c.AccessKey, c.SecretKey = key.ID, key.Secret
+	return fmt.Sprintf("The server's saved key was used. To supply another, set %s", variables)
+}

@@ -179,6 +179,10 @@ func Run(t *Target, run func(*cobra.Command, *Session, []string) error) func(*co
 			return err
 		}
 		defer func() { err = errors.Join(err, s.Close()) }()
-		return t.Audit.RunDirect(cmd, &t.Conn, func() error { return s.dispatch(cmd, args, run) })
+		err = t.Audit.RunDirect(cmd, &t.Conn, func() error { return s.dispatch(cmd, args, run) })
+		if t.keyAdvice != "" && s.Store.Caused(err) && s3segments.Unauthorized(err) {
+			return fmt.Errorf("%w.\n%s", err, t.keyAdvice)
+		}
+		return err
 	}
 }

@@ -63,6 +63,8 @@ type Target struct {
 	verb       *Verb // nil: the command is none
 	need       Need
 	foreignAPI bool // see situation
+
+	keyAdvice string // see connect.Options.UseServerKey
 }
 
 // AddFlags gives a command the flags that choose its target, and the reading
@@ -130,6 +132,9 @@ func (t *Target) Resolve(cmd *cobra.Command) error {
 		missing := slices.DeleteFunc(t.Conn.Missing(!t.NoEtcd && !t.EtcdOptional, !t.NoStore), func(flag string) bool { return t.NoCluster && flag == "--cluster" })
 		if len(missing) > 0 {
 			return usage.Errorf(cmd, "connecting to a cluster also requires %s", strings.Join(missing, ", ")+t.serverHint())
+		}
+		if !t.NoStore && !t.OnServer && len(t.Conn.Etcd) == 0 { // another etcd is another installation
+			t.keyAdvice = t.Conn.UseServerKey()
 		}
 		return nil
 	}

@@ -1,9 +1,13 @@
 package home
 
 import (
+	"cmp"
 	"maps"
 	"os"
 	"slices"
+	"strings"
+
+	awsconfig "github.com/aws/aws-sdk-go-v2/config"
 
 	"github.com/redoubtdb/redoubt/internal/storage/cloudauth"
 	"github.com/redoubtdb/redoubt/internal/storage/storeurl"
@@ -63,9 +67,47 @@ func (s Shared) UseEnv(saved map[string]string) map[string]string {
 	return keep
 }
 
+// SharesKeyWith reports whether a command may use the installation's key for another store: one on the same service,
+// account and endpoint, for which the user has no credentials.
+//
+// S3 must have an explicit endpoint. Without one, the AWS configuration chooses where requests go, and the machine's
+// role may have access that the key lacks.
+func (s Shared) SharesKeyWith(store, endpoint string) bool {
+	if !storeurl.SameAccount(s.Store, store) || strings.TrimRight(endpoint, "/") != strings.TrimRight(s.StoreEndpoint, "/") {
+		return false
+	}
+	if none := s.NoKey(); none.Service != "" {
+		return !slices.ContainsFunc(none.variables().credentials, isSet)
+	}
+	return endpoint != "" && !hasAWSCredentials()
+}
+
+// hasAWSCredentials reports whether the SDK may find credentials other than the instance's role.
+func hasAWSCredentials() bool {
+	exists := func(variable, standard string) bool {
+		_, err := os.Stat(cmp.Or(os.Getenv(variable), standard))
+		return err == nil
+	}
+	return exists(fileVariable, awsconfig.DefaultSharedCredentialsFilename()) || exists("AWS_CONFIG_FILE", awsconfig.DefaultSharedConfigFilename()) ||
+		slices.ContainsFunc([]string{
+			keyIDVariable, secretVariable, "AWS_PROFILE", "AWS_WEB_IDENTITY_TOKEN_FILE", "AWS_CONTAINER_CREDENTIALS_RELATIVE_URI", "AWS_CONTAINER_CREDENTIALS_FULL_URI",
+		}, isSet)
+}
+
+func isSet(variable string) bool { return os.Getenv(variable) != "" }
+
+// KeyVariables names the variables with which a user supplies a key for the store.
+func (s Shared) KeyVariables() string {
+	v := s.NoKey().variables()
+	if v.id == "" {
+		return v.file
+	}
+	return v.id + " and " + v.secret
+}
+
 // use sets saved variables, and returns the values in effect.
 func (v variables) use(saved map[string]string) map[string]string {
-	own := slices.ContainsFunc(v.credentials, func(name string) bool { return os.Getenv(name) != "" })
+	own := slices.ContainsFunc(v.credentials, isSet)
 	values := map[string]string{}
 	for _, name := range slices.Concat([]string{v.id}, v.credentials, v.settings) {
 		missing := !own

@@ -100,3 +100,34 @@ func TestKeysOfGoogleAndAzure(t *testing.T) {
 		}
 	}
 }
+
+func TestKeyStaysWithItsEndpoint(t *testing.T) {
+	clearEnv(t)
+	t.Setenv("HOME", t.TempDir())
+	const here, there = "https://here.invalid", "https://there.invalid"
+	check := func(own, ownEndpoint, store, endpoint string, want bool) {
+		t.Helper()
+		if got := (Shared{Store: own, StoreEndpoint: ownEndpoint}).SharesKeyWith(store, endpoint); got != want {
+			t.Errorf("the key of %s at %q, for %s at %q: %v", own, ownEndpoint, store, endpoint, got)
+		}
+	}
+	check("gs://first", "", "gs://second", "", true)
+	check("gs://first", here, "gs://second", here+"/", true)
+	check("gs://first", here, "gs://second", there, false)
+	check("gs://first", here, "gs://second", "", false)
+	check("gs://first", "", "gs://second", there, false)
+	check("gs://first", here, "s3://second", here, false)
+	check("azblob://shop/first", "", "azblob://shop/second", "", true)
+	check("azblob://shop/first", "", "azblob://other/first", "", false)
+	check("s3://first", here, "s3://second", here, true)
+	check("s3://first", "", "s3://second", "", false)
+
+	t.Setenv(cloudauth.GoogleFileVariable, "mine.json")
+	check("gs://first", "", "gs://second", "", false)
+	dir := Dir(t.TempDir())
+	if err := dir.Write("credentials", nil); err != nil {
+		t.Fatal(err)
+	}
+	t.Setenv(fileVariable, dir.Path("credentials"))
+	check("s3://first", here, "s3://second", here, false)
+}
