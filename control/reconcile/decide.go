@@ -98,7 +98,7 @@ func (d *decider) placementHosts() (hosts []placement.Host) {
 }
 
 func (d *decider) run() {
-	if !d.mirror() {
+	if d.blockOnUnmirrored() || !d.mirror() {
 		return
 	}
 	if why := d.in.Trust.Problem; why != "" {

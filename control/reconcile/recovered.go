@@ -56,11 +56,18 @@ const unmirrored = "the cluster had no mirror, so the rebuild has not recovered 
 
 // blockOnLost reports a shard that etcd no longer has.
 func (d *decider) blockOnLost(shard int) {
-	if d.status.DataOrigin == spec.DataUnmirrored {
-		d.block(unmirrored)
-	} else {
-		d.block("etcd has lost shard %d: see `redoubt recover`", shard)
+	d.block("etcd has lost shard %d: see `redoubt recover`", shard)
+}
+
+// blockOnUnmirrored reports whether a rebuild has left the cluster without any shard. Such a cluster has nothing to
+// mirror, and as a standby nothing to follow, because its source copies to the lost bucket.
+func (d *decider) blockOnUnmirrored() bool {
+	if d.status.DataOrigin != spec.DataUnmirrored || slices.ContainsFunc(d.shards, func(n int) bool { return d.in.Shards[n].Initialized }) {
+		return false
 	}
+	d.shardLost = true
+	d.block(unmirrored)
+	return true
 }
 
 // adoptRecovered is called for a shard that exists. The data of a cluster without a mirror may have been copied here

@@ -73,6 +73,12 @@ func TestUnmirroredClusterIsNotToldToRecover(t *testing.T) {
 	if got := Decide(scene(1, rebuilt, func(in *Input) { in.Shards[0] = Shard{} })).Status; got.Reason != unmirrored || got.DataOrigin != spec.DataUnmirrored {
 		t.Errorf("without data: %+v", got)
 	}
+	standby := Decide(scene(1, rebuilt, func(in *Input) {
+		in.Shards[0], in.Cluster.Spec.Standby, in.Cluster.Spec.MirrorStore, in.Region.Following = Shard{}, true, "east", true
+	}))
+	if standby.Status.Reason != unmirrored || standby.Status.Status != spec.Modifying || len(standby.Actions) > 0 {
+		t.Errorf("a standby without data: %+v, actions %v", standby.Status, standby.Actions)
+	}
 	if got := Decide(scene(1, rebuilt)).Status; got.Reason != "" || got.DataOrigin != spec.DataAdopted {
 		t.Errorf("with data: %+v", got)
 	}

@@ -214,6 +214,12 @@ func (s subject) reportUnmirrored(c Cluster) {
 	if c.Spec.Protected() {
 		advice += "`redoubt cluster update {cluster} --deletion-protection=false`, then "
 	}
-	s.advise(condition.NoPrimary, critical, "the cluster has no data here, because it had no mirror when the installation was rebuilt from this bucket",
-		advice+"`redoubt cluster delete {cluster} --skip-final-snapshot --wait`, and `redoubt cluster create {cluster} --acl-name "+c.Spec.ACLName+"` with its other settings.")
+	advice += "`redoubt cluster delete {cluster} --skip-final-snapshot --wait`"
+	if c.Spec.Mirrored() { // a rebuild keeps the mirror store only of a cluster that was paired
+		advice += ". Its other region may have the data. To follow that region, mirror it to this installation's bucket, and run `redoubt standby create --cluster {cluster} --mirror-store " +
+			c.Spec.MirrorStore + "`."
+	} else {
+		advice += ", and `redoubt cluster create {cluster} --acl-name " + c.Spec.ACLName + "` with its other settings."
+	}
+	s.advise(condition.NoPrimary, critical, "the cluster has no data here, because it had no mirror when the installation was rebuilt from this bucket", advice)
 }

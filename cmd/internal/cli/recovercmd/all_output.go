@@ -21,7 +21,10 @@ func printPlan(w io.Writer, p *recoverall.Plan) {
 			output.Plural(c.Users, "user", "users"), output.Plural(c.Tokens, "token", "tokens"), output.Plural(c.Snapshots, "snapshot", "snapshots"))
 	}
 	for _, c := range p.Clusters {
-		if len(c.Shards) == 0 {
+		if len(c.Shards) == 0 && c.Unmirrored {
+			fmt.Fprintf(w, "Cluster %s cannot be recovered, and will get no nodes.\n", c.Name)
+			continue
+		} else if len(c.Shards) == 0 {
 			fmt.Fprintf(w, "Cluster %s needs no recovery.\n", c.Name)
 			continue
 		}

@@ -2,7 +2,9 @@ package controlstate
 
 import (
 	"testing"
+	"time"
 
+	"github.com/redoubtdb/redoubt/control/fleet"
 	"github.com/redoubtdb/redoubt/control/spec"
 	"github.com/redoubtdb/redoubt/control/store"
 	"github.com/redoubtdb/redoubt/control/wire"
@@ -32,6 +34,29 @@ func TestRelocate(t *testing.T) {
 		}
 		if kept := all[0].status.DataOrigin == spec.DataFound; kept != c.fromMirror {
 			t.Errorf("%+v: its deletion keeps the data: %v", c, kept)
+		}
+	}
+}
+
+func TestClustersWithoutAMirrorGetNoNodes(t *testing.T) {
+	for _, fromMirror := range []bool{false, true} {
+		s := state{Keys: values{}}
+		for name, standby := range map[string]bool{"mirrored": false, "plain": false, "standby": true} {
+			c := spec.NewCluster(name)
+			c.Standby = standby
+			status := spec.ClusterStatus{ObservedVersion: 1, RestorableFrom: time.Unix(1, 0)}
+			put := store.PutCluster(&wire.Resource[spec.Cluster]{Version: 1, Spec: c, Status: []byte(encode(status))})
+			s.Keys[string(put.KeyBytes())] = put.ValueBytes()
+			s.Keys[assignedPrefix+"a/"+name] = []byte(encode(fleet.Assignment{Cluster: name, Node: name}))
+		}
+		must(t, s.relocate(keytest.Open(t, "arn:aws:kms:us-east-1:111122223333:key/mrk-1"), fromMirror, map[string]*s3segments.Store{"mirrored": {}}))
+		all, err := clustersIn(s.Keys)
+		must(t, err)
+		for _, c := range all {
+			lost, node := fromMirror && c.Spec.Name != "mirrored", s.Keys[assignedPrefix+"a/"+c.Spec.Name]
+			if (node == nil) != lost || (c.status.DataOrigin == spec.DataUnmirrored) != lost || c.status.RestorableFrom.IsZero() != lost {
+				t.Errorf("from a mirror: %v: %s has the node %s and the status %s", fromMirror, c.Spec.Name, node, c.Status)
+			}
 		}
 	}
 }

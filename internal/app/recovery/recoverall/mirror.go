@@ -46,7 +46,7 @@ func (in Installation) useMirrors(p *Plan) {
 
 func (p *Plan) examineMirror(ctx context.Context, c *Cluster, opened recovery.Cluster) error {
 	cat, err := mirror.Recoverable(ctx, opened.Cluster)
-	c.mirror, c.unmirrored = cat != nil, cat == nil && p.fromMirror && c.record.Served && !c.record.Deleting
+	c.mirror, c.Unmirrored = cat != nil, cat == nil && p.fromMirror && c.record.Served && !c.record.Deleting
 	if c.mirror && cat.Staged != nil {
 		p.Notes = append(p.Notes, fmt.Sprintf("cluster %s: %s", c.Name, recovery.StagedNote))
 	}
@@ -54,7 +54,7 @@ func (p *Plan) examineMirror(ctx context.Context, c *Cluster, opened recovery.Cl
 		p.Notes = append(p.Notes, fmt.Sprintf("cluster %s was being deleted. The deletion finishes, but a new cluster with its name continues with the mirrored data", c.Name))
 	} else if c.mirror {
 		p.Notes = append(p.Notes, fmt.Sprintf("cluster %s is recovered from a mirror, which then stops for good", c.Name))
-	} else if c.unmirrored {
+	} else if c.Unmirrored {
 		p.Notes = append(p.Notes, fmt.Sprintf("cluster %s has no mirror in this bucket, so its data is not recovered", c.Name))
 	}
 	return err
@@ -63,7 +63,7 @@ func (p *Plan) examineMirror(ctx context.Context, c *Cluster, opened recovery.Cl
 // checkMirrors requires that each cluster of a mirrored installation has a mirror, and that it loads. Error: recovery.ErrWouldLose.
 func (in Installation) checkMirrors(ctx context.Context, p *Plan) error {
 	for _, c := range p.Clusters {
-		if c.unmirrored && !in.AcceptLoss {
+		if c.Unmirrored && !in.AcceptLoss {
 			return c.failure(fmt.Errorf("%w: it has no mirror in this bucket", recovery.ErrWouldLose))
 		}
 		if !c.mirror {

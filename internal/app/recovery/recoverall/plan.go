@@ -40,10 +40,12 @@ type Cluster struct {
 	Name    string  `json:"name"`
 	Managed bool    `json:"managed"`
 	Shards  []Shard `json:"shards"` // those that need a recovery
+	// Unmirrored means that the control plane's state comes from a mirror, and that this cluster has none.
+	Unmirrored bool `json:"unmirrored,omitempty"`
 
-	mirror, unmirrored bool                 // its folder is a mirror; or the state is from a mirror, which lacks this cluster
-	record             controlstate.Cluster // zero unless Managed
-	needsState         bool                 // its shards can be found only once the control plane's state is restored
+	mirror     bool                 // its folder is a mirror
+	record     controlstate.Cluster // zero unless Managed
+	needsState bool                 // its shards can be found only once the control plane's state is restored
 }
 
 // Shard is a shard that needs a recovery.
