@@ -146,7 +146,7 @@ func (s *setup) inherit(ctx context.Context, bucket founding.Bucket, origin foun
 	if err != nil {
 		return err
 	}
-	if err := s.inheritSecrets(ctx, origin.Record, origin.Revision, keys); err != nil {
+	if err := s.inheritSecrets(ctx, origin, keys); err != nil {
 		return err
 	}
 	if keys.ARN() != "" {
@@ -192,7 +192,8 @@ func (s *setup) moveRevision(ctx context.Context, bucket founding.Bucket, record
 }
 
 // inheritSecrets takes the newest revision, or else the CAs that the installation was founded with.
-func (s *setup) inheritSecrets(ctx context.Context, record *founding.Record, latest founding.Revision, keys *masterkey.Keys) (err error) {
+func (s *setup) inheritSecrets(ctx context.Context, origin founding.Origin, keys *masterkey.Keys) (err error) {
+	record, latest := origin.Record, origin.Revision
 	if latest.Number == 0 {
 		s.secrets.Authorities, err = record.Unwrap(ctx, keys)
 		return err
@@ -201,7 +202,12 @@ func (s *setup) inheritSecrets(ctx context.Context, record *founding.Record, lat
 	if err != nil {
 		return err
 	}
+	left := stored.Options().Unportable(s.state.Shared, len(origin.Mirrors) > 0)
 	s.secrets = rebuilt(stored, latest.Key.Key, s.secrets, s.request.Shared)
+	for _, name := range left {
+		s.log.Warn("the rebuild does not restore this setting: if you still need it, repeat it with `redoubt server set`", "name", name, "was", s.secrets.Settings[name])
+		delete(s.secrets.Settings, name)
+	}
 	if len(s.secrets.HeldKeys) < len(stored.HeldKeys) {
 		s.log.Warn("the key file lacks keys that the installation had, and cannot open what those have encrypted", "had", stored.HeldKeys)
 	}
@@ -222,6 +228,10 @@ func rebuilt(stored home.Secrets, masterKey string, given home.Secrets, flags ho
 	stored.HeldKeys = slices.DeleteFunc(slices.Clone(stored.HeldKeys), func(id string) bool { return !file.Has(id) })
 	kept := map[string]bool{"endpoint-address": flags.EndpointAddress == "", "store-encryption": flags.StoreEncryption == "", "store-kms-key": flags.StoreEncryption == ""}
 	kept[home.FormerSetting] = true // clients may still use them
+	kept[home.MovesSetting] = true
+	for name := range stored.Options().All() {
+		kept[name] = true // without its mirror stores, a region would neither mirror nor notice that the other was promoted
+	}
 	stored.Settings = maps.Clone(stored.Settings)
 	maps.DeleteFunc(stored.Settings, func(name, _ string) bool { return !kept[name] })
 	return stored

@@ -37,7 +37,7 @@ func TestEmptiedBucketGetsItsRecordsAgain(t *testing.T) {
 			}
 			var rebuild setup
 			rebuild.secrets.MasterKey = key.Encode()
-			if err := rebuild.inheritSecrets(ctx, record, latest, key.Keys()); err != nil || rebuild.secrets.Authorities.Peer.Cert != cas.Peer.Cert {
+			if err := rebuild.inheritSecrets(ctx, founding.Origin{Record: record, Revision: latest}, key.Keys()); err != nil || rebuild.secrets.Authorities.Peer.Cert != cas.Peer.Cert {
 				t.Errorf("a rebuild does not get the CAs: %v", err)
 			}
 		})

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -129,6 +130,14 @@ func TestFormerKeyRevealsNoNewerSecret(t *testing.T) {
 	revision.Number++
 	if _, err := record.Unseal(t.Context(), r.KeyFile().Keys(), revision); err == nil {
 		t.Error("an old revision passes for a later one")
+	}
+}
+
+func TestRebuildKeepsOptions(t *testing.T) {
+	stored := newRotation(t).Secrets
+	stored.Settings = map[string]string{home.MirrorStore + "west": "s3://west/prod", "segment-age": "1s", home.MovesSetting: "off"}
+	if got := rebuilt(stored, stored.KeyFile().Keys().ID(), stored, home.Shared{}); !maps.Equal(got.Settings, stored.Settings) {
+		t.Errorf("got %v", got.Settings)
 	}
 }
 

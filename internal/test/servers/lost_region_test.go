@@ -2,19 +2,16 @@ package servers
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 	"os"
 	"strconv"
 	"strings"
 	"syscall"
 	"testing"
-	"time"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/app/machine/home"
 	"github.com/redoubtdb/redoubt/internal/app/machine/member"
-	"github.com/redoubtdb/redoubt/internal/storage/region/mirror"
 	"github.com/redoubtdb/redoubt/internal/test/cluster"
 	"github.com/redoubtdb/redoubt/internal/test/kmsstub"
 	"github.com/redoubtdb/redoubt/internal/test/stores"
@@ -180,17 +177,8 @@ func TestRebuildFromTheMirrorOfAPromotedCluster(t *testing.T) {
 	west.says(0, "promote --cluster shop --allow-data-loss --yes", "primary")
 	r.app.options.TLSConfig.RootCAs.AppendCertsFromPEM([]byte(west.shop().CACertificate))
 	r.app.write(west)
-	written := time.Now()
 	west.says(0, "cluster update shop --mirror-store other")
-	testenv.Eventually(t, patience, "the mirror has the writes and the installation", func(context.Context) error {
-		var beat mirror.Heartbeat
-		b, err := os.ReadFile(northS3.ObjectPath(prefix + "/shop/mirror/heartbeat.json"))
-		if err != nil || json.Unmarshal(b, &beat) != nil || !beat.AsOf.After(written) {
-			return fmt.Errorf("its report is %s (%v)", b, err)
-		}
-		_, err = os.Stat(northS3.ObjectPath(prefix + "/shop/mirror/_server/generations/0000000001.json"))
-		return err
-	})
+	awaitMirrorOfShop(t, northS3, prefix, 1)
 
 	step("the west is lost too")
 	west.PowerOff()

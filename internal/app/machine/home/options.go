@@ -3,6 +3,7 @@ package home
 import (
 	"maps"
 	"net/url"
+	"path/filepath"
 	"slices"
 	"strings"
 
@@ -56,6 +57,30 @@ func (o Options) Only(names []string) map[string]string {
 	all := o.All()
 	maps.DeleteFunc(all, func(name, _ string) bool { return !slices.Contains(names, name) })
 	return all
+}
+
+// Unportable returns, in order, the options that could keep the processes of a rebuild from starting: files that new
+// machines may lack, and a mirror store that has become the installation's own. After a rebuild from mirrors, no other
+// store is assumed to exist.
+func (o Options) Unportable(own Shared, fromMirrors bool) (names []string) {
+	all := o.All()
+	for _, name := range slices.Sorted(maps.Keys(all)) {
+		var drop bool
+		switch {
+		case name == "oidc-file", name == "audit-log":
+			drop = filepath.IsAbs(all[name])
+		case name == "audit-store", name == "audit-lock-days":
+			drop = fromMirrors
+		case strings.HasPrefix(name, MirrorStore):
+			store, options, _ := strings.Cut(all[name], "?")
+			query, _ := url.ParseQuery(options) // `server set` has checked it
+			drop = fromMirrors || strings.TrimRight(store, "/") == strings.TrimRight(own.Store, "/") && query.Get("endpoint") == own.StoreEndpoint
+		}
+		if drop {
+			names = append(names, name)
+		}
+	}
+	return names
 }
 
 // readByNodes returns the options whose change restarts the nodes.
