@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -76,8 +77,8 @@ func TestRebuildsOnMachinesWithTheSameName(t *testing.T) {
 	app.write(east)
 	east.AwaitOutput("cluster ls", "cache +modifying", "cart +modifying", "shop +available")
 	east.AwaitOutput("status", "cluster create cache", "standby create --cluster cart")
-	nodes, err := os.ReadDir(east.Dir.Path("agent/nodes"))
-	if must(t, err); len(nodes) != 1 || !strings.HasPrefix(nodes[0].Name(), "shop-") {
+	nodes, err := filepath.Glob(east.Dir.Path("agent/nodes/*-0001-*"))
+	if must(t, err); len(nodes) != 1 || !strings.HasPrefix(filepath.Base(nodes[0]), "shop-") {
 		t.Errorf("the server has the nodes %v", nodes)
 	}
 
