@@ -34,7 +34,7 @@ func TestRefusedWhenPlanned(t *testing.T) {
 		{cluster("port = 80"), "Must be between 1024 and 65535"},
 		{cluster(`snapshot_window = "late"`), "Must be a UTC time range"},
 		{cluster("maintenance_window = \"mon:05:00-mon:06:00\"\nsnapshot_window = \"05:30-06:30\""), "Must not overlap the maintenance window"},
-		{cluster(`engine_version = "newest"`), `Must be a version such as 1.4.0, not "newest".`},
+		{cluster(`engine_version = "newest"`), `Must be a version such as v1.4.0, not "newest".`},
 		{cluster(`engine_version = ""`), "string length must be at least 1"},
 		{cluster(`name_prefix = "x-"`), `"name_prefix" cannot be specified when "name" is specified`},
 		{cluster(`final_snapshot_name = "Last"`), "Must begin with a lowercase letter"},

@@ -43,7 +43,7 @@ func TestEngineOfNewCluster(t *testing.T) {
 		{"one that no host has", `"engine_version":"9.9.9"`, "no host has engine 9.9.9; available: 1.2.0, 1.10.0"},
 		{"a prefix of one", `"engine_version":"1.2.0-rc1"`, "no host has engine 1.2.0-rc1; available: 1.2.0, 1.10.0"},
 		{"a needless v", `"engine_version":"v1.10.0"`, "must be written as 1.10.0, without the leading v"},
-		{"nonsense", `"engine_version":"newest"`, `must be a version such as 1.4.0, not "newest"`},
+		{"nonsense", `"engine_version":"newest"`, `must be a version such as v1.4.0, not "newest"`},
 	} {
 		a.Hosts.Set(half...)
 		body := fmt.Sprintf(`{"name":"c%d","node_memory":"1GiB","acl_name":"open-access",%s}`, i, c.body)

@@ -21,9 +21,9 @@ func CheckEngineVersion(v string) error {
 		return nil
 	}
 	if IsMemoryDBVersion(v) {
-		return fmt.Errorf("must be a version such as 1.4.0, not %q, which is a MemoryDB version: omit it to get the newest", v)
+		return fmt.Errorf("must be a version such as v1.4.0, not %q, which is a MemoryDB version: omit it to get the newest", v)
 	}
-	return fmt.Errorf("must be a version such as 1.4.0, not %q", v)
+	return fmt.Errorf("must be a version such as v1.4.0, not %q", v)
 }
 
 // CompareEngines orders versions by age; builds without a version are older than any
