@@ -71,8 +71,8 @@ that commit. For the versions of running nodes, use "redoubt status".
 			return output.JSON(cmd.OutOrStdout(), v)
 		}
 		return output.Details(cmd.OutOrStdout(), [][2]string{
-			{"redoubt", v.Version}, {"commit", cmp.Or(v.Commit, "unknown")}, {"redis", v.Redis}, {"level", strconv.Itoa(v.Level)},
-			{"built", fmt.Sprintf("with %s for %s", v.Go, v.Platform)},
+			{"redoubt", v.Version}, {"redis", v.Redis}, {"level", strconv.Itoa(v.Level)},
+			{"built", fmt.Sprintf("with %s for %s", v.Go, v.Platform)}, {"commit", cmp.Or(v.Commit, "unknown")},
 		})
 	}
 	return cmd
