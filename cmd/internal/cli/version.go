@@ -56,9 +56,9 @@ func commitOf(info *debug.BuildInfo) string {
 func newVersion() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "version", Short: "Print version information", Args: usage.NoArgs,
-		Long: `Prints the version and commit of this binary, the Redis version that it reports to clients,
-and the newest log format level that it can read. The upgrade notes name releases by
-that commit. For the versions of running nodes, use "redoubt status".
+		Long: `Prints the version and commit of this binary, the Redis version that it reports to
+clients, and the newest log format level that it can read. The upgrade notes name
+releases by that commit. For the versions of running nodes, use "redoubt status".
 
 ` + exit.Help,
 		Example: "  redoubt version\n  redoubt version --json",

@@ -216,10 +216,10 @@ func (s subject) reportUnmirrored(c Cluster) {
 	}
 	advice += "`redoubt cluster delete {cluster} --skip-final-snapshot --wait`"
 	if c.Spec.Mirrored() { // a rebuild keeps the mirror store only of a cluster that was paired
-		advice += ". Its other region may have the data. To follow that region, mirror it to this installation's bucket, and run `redoubt standby create --cluster {cluster} --mirror-store " +
-			c.Spec.MirrorStore + "`."
+		advice += ". Its other region may have the data. To follow that region, mirror it to this installation's bucket, add its bucket here as a mirror store, " +
+			"and run `redoubt standby create --cluster {cluster} --mirror-store NAME`."
 	} else {
-		advice += ", and `redoubt cluster create {cluster} --acl-name " + c.Spec.ACLName + "` with its other settings."
+		advice += fmt.Sprintf(", and `redoubt cluster create {cluster} --acl-name %s` with its other settings.", c.Spec.ACLName)
 	}
 	s.advise(condition.NoPrimary, critical, "the cluster has no data here, because it had no mirror when the installation was rebuilt from this bucket", advice)
 }
