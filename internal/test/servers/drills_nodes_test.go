@@ -35,7 +35,7 @@ func TestDrillNoPrimaryAndSlotsUnserved(t *testing.T) {
 	slots.Do("(#noprimary)", func() {
 		d := runbooks.Await(t, r.a.Command, condition.NoPrimary)
 		contains(t, d.Run("redoubt status"), "b does not answer")
-		contains(t, d.Run("redoubt cluster show"), "shop-0001-", "shop-0002-")
+		contains(t, d.Run("redoubt cluster show"), "shop-0001-", "shard 1: no host") // the recovery has removed the node of b
 		d.Do("`systemctl start redoubt-server`", func() { b.Start() })
 		d.Finish()
 	})
