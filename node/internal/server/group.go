@@ -113,10 +113,11 @@ func (l *loop) runGroup(d *driver) {
 	g := &d.group
 	*g, l.group = l.group, *g
 	defer g.reset()
+	limit := l.groupLimit
 	l.mu.Unlock()
 	d.beginTurn()
 	l.engine.LockFor(false)
-	g.runLocked(l.engine, groupTime)
+	g.runLocked(l.engine, limit)
 	l.engine.UnlockFor(false)
 	d.endTurn()
 	l.mu.Lock()

@@ -116,10 +116,18 @@ func TestGroupMembersCheckTheLease(t *testing.T) {
 	}
 }
 
+func (l *loop) limitGroups(limit time.Duration) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.groupLimit = limit
+}
+
 // sendTogether has a new client send each request, so that one loop finds them all ready, in this order. It calls
-// meanwhile before the loop sees them.
+// meanwhile before the loop sees them. It lifts the time limit of a group, which a single command can exceed with the
+// race detector.
 func sendTogether(t *testing.T, s *served, meanwhile func(), requests ...string) (clients []*commandtest.Talker) {
 	l := s.loops[0]
+	l.limitGroups(time.Hour)
 	for len(clients) < len(requests) {
 		if c := talk(t, s); s.conn(c).loop == l {
 			clients = append(clients, c)
@@ -143,8 +151,8 @@ func sendTogether(t *testing.T, s *served, meanwhile func(), requests ...string)
 	return clients
 }
 
-// eventuallyGrouped repeats a scenario until it reports the outcome of an undisturbed group. A group may be cut short
-// whenever the process loses its CPU.
+// eventuallyGrouped repeats a scenario until it reports the outcome of an undisturbed group. A loop is taken from its
+// goroutine when the process loses its CPU for milliseconds.
 func eventuallyGrouped(t *testing.T, scenario func() (got, want string)) {
 	t.Helper()
 	if single || runtime.GOOS != "linux" {
@@ -182,6 +190,17 @@ func TestReadyClientsShareTheLock(t *testing.T) {
 			})
 		})
 	}
+}
+
+// Members that a group does not reach in time take the lock themselves.
+func TestLoopLimitsItsGroups(t *testing.T) {
+	eventuallyGrouped(t, func() (got, want string) {
+		s := serve(t, owedRow("owed", command.Fast))
+		for _, client := range sendTogether(t, s, func() { s.loops[0].limitGroups(0) }, "OWED", "OWED") {
+			got += client.Line()
+		}
+		return got, "+1+1"
+	})
 }
 
 // A group that waits for the engine does not stall its loop, and is answered by the loop's next goroutine.

@@ -51,11 +51,12 @@ type loop struct {
 	wg      *sync.WaitGroup // of its goroutines
 
 	mu         sync.Mutex
-	driver     *driver // who runs it
-	ready      queue   // as the poller has reported them
-	group      group   // taken from ready
-	resumed    queue   // members of the last group; they go before the rest of ready
-	afterGroup *conn   // has closed the group, and goes after its members
+	driver     *driver       // who runs it
+	ready      queue         // as the poller has reported them
+	group      group         // taken from ready
+	groupLimit time.Duration // groupTime, except in tests
+	resumed    queue         // members of the last group; they go before the rest of ready
+	afterGroup *conn         // has closed the group, and goes after its members
 
 	sending struct {
 		sync.Mutex
@@ -119,7 +120,7 @@ func (s *Server) startLoops() {
 			}
 			break
 		}
-		l := &loop{engine: s.engine, poller: p, watcher: &s.watcher, wg: &s.driving}
+		l := &loop{engine: s.engine, poller: p, watcher: &s.watcher, wg: &s.driving, groupLimit: groupTime}
 		s.loops = append(s.loops, l)
 		l.start()
 	}
