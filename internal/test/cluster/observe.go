@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -23,42 +24,55 @@ func (c *Cluster) Addrs() (all []string) {
 // AwaitServing waits until a node of a standalone cluster has loaded its data, and the cluster has a primary.
 func (c *Cluster) AwaitServing(n *Node) {
 	c.T.Helper()
-	err := n.Ready(Patience, func(ctx context.Context) error {
-		db := c.Dial(n.Addr)
-		defer db.Close()
-		if err := db.Ping(ctx).Err(); err != nil {
-			return err
-		}
-		role, err := db.Do(ctx, "ROLE").Slice()
-		if err == nil && role[0] == "slave" && role[3] != "connected" {
-			err = fmt.Errorf("replication state %v", role[3])
-		}
-		return err
-	})
-	if err != nil {
+	if err := n.Ready(Patience, func(ctx context.Context) error { return c.checkLoaded(ctx, n) }); err != nil {
 		c.T.Fatalf("waited until %s serves: %v", n.ID, err)
 	}
 	c.Primary()
 }
 
-// AwaitSettled waits until a standalone cluster has a primary, and all other nodes are registered as replicas.
+// checkLoaded returns an error unless the node answers, and has loaded its data.
+func (c *Cluster) checkLoaded(ctx context.Context, n *Node) error {
+	db := c.Dial(n.Addr)
+	defer db.Close()
+	if err := db.Ping(ctx).Err(); err != nil {
+		return err
+	}
+	role, err := db.Do(ctx, "ROLE").Slice()
+	if err == nil && role[0] == "slave" && role[3] != "connected" {
+		err = fmt.Errorf("replication state %v", role[3])
+	}
+	return err
+}
+
+// AwaitSettled waits until a standalone cluster has a primary, and all other nodes are replicas that can take over.
 func (c *Cluster) AwaitSettled() {
 	c.T.Helper()
 	testenv.Eventually(c.T, Patience, "all nodes have a role", func(ctx context.Context) error {
-		if _, err := c.findPrimary(ctx, nil); err != nil {
+		primary, err := c.findPrimary(ctx, nil)
+		if err != nil {
 			return err
 		}
-		nodes, err := c.Shard.Nodes(ctx)
-		replicas := 0
-		for _, n := range nodes {
-			if n.Role == "replica" {
-				replicas++
+		// A killed process leaves its registration behind, so ask each node before trusting what is registered.
+		want := map[string]string{}
+		for _, n := range c.Nodes {
+			if err := c.checkLoaded(ctx, n); err != nil {
+				return fmt.Errorf("%s: %w", n.ID, err)
 			}
+			want[n.ID] = "replica"
 		}
-		if err == nil && (len(nodes) != len(c.Nodes) || replicas != len(c.Nodes)-1) {
-			err = fmt.Errorf("nodes: %+v", nodes)
+		want[primary.ID] = "primary"
+		nodes, err := c.Shard.Nodes(ctx)
+		if err != nil {
+			return err
 		}
-		return err
+		got := map[string]string{}
+		for _, n := range nodes {
+			got[n.ID] = n.Role
+		}
+		if !maps.Equal(got, want) {
+			return fmt.Errorf("the registered roles are %v, want %v", got, want)
+		}
+		return nil
 	})
 }
 
