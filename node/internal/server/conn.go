@@ -116,6 +116,7 @@ func (c *conn) converse(err error) error {
 		if err != nil {
 			return err
 		}
+		c.weigh() // the batch's buffer is back in the pool, and must not get an idle client evicted
 	}
 	return err
 }
@@ -247,6 +248,7 @@ func (c *conn) runBatch(next int) error {
 		}
 		if last == engine.Postponed || last == engine.Blocked {
 			c.alone()
+			c.dropSpareBuffer()
 		}
 		switch last {
 		case engine.Postponed:

@@ -30,6 +30,9 @@ const evictMore = 16
 // clients that ask for little at a time are not to suffer from the rest.
 const patient = maxBatchReply
 
+// waitingBuffer is the largest empty reply buffer that a connection keeps while it is blocked or paused.
+const waitingBuffer = 4 << 10
+
 // evictPause is for how long nothing is looked for after nothing was found to
 // evict.
 const evictPause = 100 * time.Millisecond
@@ -140,6 +143,15 @@ func (c *conn) makeWay() error {
 		return c.out.during(func(ctx context.Context) error { return c.srv.memory.waitGone(ctx, limit) })
 	}
 	return nil
+}
+
+// dropSpareBuffer is called before a long wait. The batch comes from a pool, so its buffer may have grown
+// for another client's large reply, and would count against this client for as long as it waits.
+func (c *conn) dropSpareBuffer() {
+	if len(c.w.B) == 0 && cap(c.w.B) > waitingBuffer {
+		c.w.B = nil
+		c.weigh()
+	}
 }
 
 // evict closes connections until the others hold less than maxmemory-clients,

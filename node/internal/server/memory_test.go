@@ -229,6 +229,38 @@ func TestEvictionOfWhoHoldsMost(t *testing.T) {
 	}
 }
 
+// Reply buffers are pooled. If each client that has used a large one still counted it, a few hundred idle or
+// blocked clients would reach maxmemory-clients.
+func TestWaitingClientsCountNoReplyBuffer(t *testing.T) {
+	const valueSize = 100_000
+	n := serve(t)
+	talk(t, n).Ask(fmt.Sprint("SETRANGE large ", valueSize-1, " x"))
+	for name, after := range map[string]string{"idle": "", "blocked": "BLPOP jobs 0\r\n"} {
+		t.Run(name, func(t *testing.T) {
+			client := talk(t, n)
+			client.Ask("PING")
+			c := n.conn(client)
+			if _, err := io.WriteString(client.Conn, "GET large\r\n"+after); err != nil {
+				t.Fatal(err)
+			}
+			if header, value := client.Line(), client.Line(); len(value) != valueSize {
+				t.Fatalf("got %q and %d bytes", header, len(value))
+			}
+			var size int64
+			testenv.Eventually(t, 10*time.Second, "the client waits", func(context.Context) error {
+				parked := c.parked.Load()
+				if size, _ = c.mem.size(); after == "" && parked || size < valueSize {
+					return nil
+				}
+				return fmt.Errorf("it counts %d bytes", size)
+			})
+			if size >= valueSize {
+				t.Errorf("the client counts %d bytes", size)
+			}
+		})
+	}
+}
+
 // What sessions hold counts, however it came there.
 func TestSessionMemoryCounts(t *testing.T) {
 	n := serve(t)
