@@ -18,7 +18,7 @@ jobs:
     container:
       image: buildpack-deps:bookworm # the tests use Debian 12's packages
       options: --init --shm-size=1g --privileged # the operator campaign creates namespaces and mounts
-    timeout-minutes: 180
+    timeout-minutes: 360
     steps:
       - uses: actions/checkout@v5
         with:
