@@ -114,10 +114,11 @@ func filterOneRelay(w *world) {
 }
 
 // filterEverybody keeps all machines from the ports of shop's nodes, even their own.
+// The relay on the primary's machine keeps serving, because it reaches the primary over a Unix socket.
 func filterEverybody(w *world) {
-	w.await(healthCheck, "shop's nodes stay where they are", w.east.settled)
+	primary := w.pinPrimary(nil).primary
 	remove := w.filterNodes(cluster.Everybody)
-	w.awaitOutage(outage{code: condition.PrimaryUnreachable})
+	w.awaitOutage(outage{code: condition.PrimaryUnreachable, spared: primary})
 
 	d := runbooks.Follow(w, w.anyMachine().Command, condition.PrimaryUnreachable, "shop", "")
 	d.Run("redoubt cluster show")

@@ -102,7 +102,8 @@ func (w *world) planned(m *machine, format string, args ...any) {
 type outage struct {
 	symptom symptom
 	code    string
-	only    *machine // the one whose endpoint fails, which is a warning; nil if all fail, which is critical
+	only    *machine // the one whose endpoint fails, which is a warning; nil if the outage is critical
+	spared  *machine // the one whose endpoint works during a critical outage; nil if all fail
 }
 
 func (o outage) shownBy(c wire.Condition) bool {
@@ -117,6 +118,8 @@ func (w *world) awaitOutage(o outage) {
 	began, failing, working := time.Now(), w.east.machines, []*machine(nil)
 	if o.only != nil {
 		failing, working = []*machine{o.only}, o.only.others()
+	} else if o.spared != nil {
+		failing, working = o.spared.others(), []*machine{o.spared}
 	}
 	suffers := func(t timelines) error {
 		hasSymptom := func(v visit) bool { return failed(v) && strings.Contains(v.err, string(o.symptom)) }
