@@ -316,6 +316,7 @@ func (c *conn) awaitRoom(next int) error {
 		return err
 	}
 	c.alone()
+	c.dropSpareBuffer()
 	return c.out.during(c.srv.engine.WaitRoom)
 }
 

@@ -30,7 +30,7 @@ const evictMore = 16
 // clients that ask for little at a time are not to suffer from the rest.
 const patient = maxBatchReply
 
-// waitingBuffer is the largest empty reply buffer that a connection keeps while it is blocked or paused.
+// waitingBuffer is the largest empty reply buffer that a connection keeps during a long wait.
 const waitingBuffer = 4 << 10
 
 // evictPause is for how long nothing is looked for after nothing was found to
@@ -147,6 +147,7 @@ func (c *conn) makeWay() error {
 
 // dropSpareBuffer is called before a long wait. The batch comes from a pool, so its buffer may have grown
 // for another client's large reply, and would count against this client for as long as it waits.
+// A fresh read keeps its buffer: it usually waits for one etcd round trip, and would allocate one for every reply.
 func (c *conn) dropSpareBuffer() {
 	if len(c.w.B) == 0 && cap(c.w.B) > waitingBuffer {
 		c.w.B = nil

@@ -230,17 +230,25 @@ func TestEvictionOfWhoHoldsMost(t *testing.T) {
 }
 
 // Reply buffers are pooled. If each client that has used a large one still counted it, a few hundred idle or
-// blocked clients would reach maxmemory-clients.
+// waiting clients would reach maxmemory-clients.
 func TestWaitingClientsCountNoReplyBuffer(t *testing.T) {
 	const valueSize = 100_000
-	n := serve(t)
-	talk(t, n).Ask(fmt.Sprint("SETRANGE large ", valueSize-1, " x"))
-	for name, after := range map[string]string{"idle": "", "blocked": "BLPOP jobs 0\r\n"} {
+	for name, wait := range map[string]struct {
+		prepare func(*served)
+		command string
+	}{
+		"idle":     {func(*served) {}, ""},
+		"blocked":  {func(*served) {}, "BLPOP jobs 0\r\n"},
+		"paused":   {func(n *served) { talk(n.t, n).Ask("CLIENT PAUSE 100000 WRITE") }, "SET k v\r\n"},
+		"full log": {func(n *served) { n.log.Filled.Store(true) }, "SET k v\r\n"},
+	} {
 		t.Run(name, func(t *testing.T) {
+			n := serve(t)
 			client := talk(t, n)
-			client.Ask("PING")
+			client.Ask(fmt.Sprint("SETRANGE large ", valueSize-1, " x"))
 			c := n.conn(client)
-			if _, err := io.WriteString(client.Conn, "GET large\r\n"+after); err != nil {
+			wait.prepare(n)
+			if _, err := io.WriteString(client.Conn, "GET large\r\n"+wait.command); err != nil {
 				t.Fatal(err)
 			}
 			if header, value := client.Line(), client.Line(); len(value) != valueSize {
@@ -249,7 +257,7 @@ func TestWaitingClientsCountNoReplyBuffer(t *testing.T) {
 			var size int64
 			testenv.Eventually(t, 10*time.Second, "the client waits", func(context.Context) error {
 				parked := c.parked.Load()
-				if size, _ = c.mem.size(); after == "" && parked || size < valueSize {
+				if size, _ = c.mem.size(); wait.command == "" && parked || size < valueSize {
 					return nil
 				}
 				return fmt.Errorf("it counts %d bytes", size)

@@ -21,6 +21,7 @@ import (
 // is held.
 type Log struct {
 	Corked atomic.Bool // the last argument of Cork
+	Filled atomic.Bool // once set, the log stays full
 
 	e *engine.Engine
 
@@ -106,10 +107,15 @@ func (l *Log) Committed() uint64 {
 }
 
 // Full implements engine.Term.
-func (l *Log) Full() bool { return false }
+func (l *Log) Full() bool { return l.Filled.Load() }
 
 // WaitRoom implements engine.Term.
-func (l *Log) WaitRoom(context.Context) error { return nil }
+func (l *Log) WaitRoom(ctx context.Context) error {
+	if l.Full() {
+		<-ctx.Done()
+	}
+	return ctx.Err()
+}
 
 // Hold leaves what is added from now on uncommitted.
 func (l *Log) Hold() {
