@@ -74,7 +74,7 @@ var pathRows = []Row{
 		Code:   PrimaryUnreachable,
 		Area:   AreaNodes,
 		Levels: []Level{{Severity: Critical, When: "No server has been able to connect to a shard's primary for " + Span(RefusalGrace) + ". The primary's own machine does not count against two others."}},
-		Impact: "New connections to that shard time out or are closed. The primary still reaches etcd, so its lease does not expire. The servers [fail it over](automatic-moves.md#a-primary-cannot-be-reached) if they reach a replica, unless a hold or the limit on moves prevents that. `redoubt status` then gives the reason.",
+		Impact: "New connections to that shard time out or are closed. Those through the primary's own server can still work, because they do not use its TCP port. The primary still reaches etcd, so its lease does not expire. The servers [fail it over](automatic-moves.md#a-primary-cannot-be-reached) if they reach a replica, unless a hold or the limit on moves prevents that. `redoubt status` then gives the reason.",
 		Advice: "Check the firewall of the primary's server, or run `redoubt failover --cluster {cluster}`. Without a replica, drain that server.",
 		Steps: []string{
 			"Run `redoubt cluster show {cluster}` for the primary's server and port.",
