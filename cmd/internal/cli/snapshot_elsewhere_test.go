@@ -53,6 +53,22 @@ func TestCopyErrorsNameTheSide(t *testing.T) {
 	}
 }
 
+// A scheduled check with a mistyped name must not look like that of a healthy cluster without snapshots.
+func TestMistypedClusterIsPointedOut(t *testing.T) {
+	t.Parallel()
+	c := newClusterWithoutEtcd(t)
+	c.newEtcd(t)
+	mustCLI(t, "snapshot", "import", clitest.ConfFile(t, "*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$1\r\nv\r\n"), "--name", "monday", "--config", c.config)
+	for _, args := range []string{"ls", "verify", "verify friday", "show friday", "create", "gc --dry-run"} {
+		for cluster, want := range map[string]bool{"shop": false, "shpo": true} {
+			_, stderr, _ := cli(t, append(strings.Fields("snapshot "+args), "--config", c.config, "--cluster", cluster)...)
+			if strings.Contains(stderr, "nothing is stored for cluster "+cluster) != want {
+				t.Errorf("snapshot %s --cluster %s: %q", args, cluster, stderr)
+			}
+		}
+	}
+}
+
 func TestServersKeyGoesOnlyToItsOwnEndpoint(t *testing.T) {
 	own, dir := newClusterWithoutEtcd(t).s3.URL(), home.Dir(t.TempDir())
 	other := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

@@ -64,6 +64,9 @@ snapshots instead.
 		if *asJSON {
 			return output.JSON(cmd.OutOrStdout(), summaries(all))
 		}
+		if len(all) == 0 {
+			s.NoteUnknownCluster(cmd)
+		}
 		if err := listSnapshots(cmd.OutOrStdout(), all, time.Now()); err != nil {
 			return err
 		}

@@ -72,6 +72,9 @@ made by "redoubt snapshot copy". It does not check the log head, and refuses --r
 			for _, sum := range all {
 				names = append(names, sum.Name)
 			}
+			if len(all) == 0 {
+				s.NoteUnknownCluster(cmd)
+			}
 		} else if retained, err := followRetained(cmd.Context(), s, names[0]); err != nil {
 			return err
 		} else if retained && *replay {

@@ -46,7 +46,7 @@ func (t *Target) Select(scope Scope) clusterlog.Selection {
 	return clusterlog.Selection{Shard: t.Shard, Only: only}
 }
 
-// noteTimeout bounds how long NoteScope delays a command.
+// noteTimeout bounds how long a note delays a command.
 const noteTimeout = 5 * time.Second
 
 // NoteScope says on stderr that the command covers only one shard, if the cluster has others. It is silent with

@@ -183,6 +183,6 @@ func Run(t *Target, run func(*cobra.Command, *Session, []string) error) func(*co
 		if t.keyAdvice != "" && s.Store.Caused(err) && s3segments.Unauthorized(err) {
 			return fmt.Errorf("%w.\n%s", err, t.keyAdvice)
 		}
-		return err
+		return s.explainMissing(cmd.Context(), err)
 	}
 }

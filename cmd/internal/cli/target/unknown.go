@@ -1,0 +1,53 @@
+package target
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/spf13/cobra"
+
+	"github.com/redoubtdb/redoubt/etcdfence"
+	"github.com/redoubtdb/redoubt/s3segments"
+	"github.com/redoubtdb/redoubt/snapshot"
+)
+
+// NoteUnknownCluster is for a command that has found nothing to work on. It says on stderr if the cluster's name may be
+// mistyped. That is no error, because a cluster that has never started looks the same. It is silent with --json.
+func (s *Session) NoteUnknownCluster(cmd *cobra.Command) {
+	if asJSON, _ := cmd.Flags().GetBool("json"); asJSON {
+		return
+	}
+	if hint := s.unknownClusterHint(cmd.Context()); hint != "" {
+		fmt.Fprintf(cmd.ErrOrStderr(), "Note: %s.\n", hint)
+	}
+}
+
+// explainMissing adds the hint to an error about a missing shard or snapshot.
+func (s *Session) explainMissing(ctx context.Context, err error) error {
+	if !errors.Is(err, etcdfence.ErrNotInitialized) && !errors.Is(err, snapshot.ErrNotFound) {
+		return err
+	}
+	if hint := s.unknownClusterHint(ctx); hint != "" {
+		return fmt.Errorf("%w\nNote: %s", err, hint)
+	}
+	return err
+}
+
+// unknownClusterHint returns "" unless a listing shows that the cluster has no object at all.
+func (s *Session) unknownClusterHint(ctx context.Context) string {
+	if s.Store == nil || s.DevPID != 0 || s.Conn.Cluster == "" {
+		return ""
+	}
+	ctx, cancel := context.WithTimeout(ctx, noteTimeout)
+	defer cancel()
+	found := errors.New("found an object")
+	if s.Store.List(ctx, "", func(s3segments.ObjectInfo) error { return found }) != nil {
+		return ""
+	}
+	hint := fmt.Sprintf("nothing is stored for cluster %s in %s, so check its name", s.Conn.Cluster, s.Store.URL(""))
+	if s.OnServer {
+		hint += " with `redoubt cluster ls`"
+	}
+	return hint
+}
