@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"crypto/rand"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -13,6 +14,7 @@ import (
 	apiclient "github.com/redoubtdb/redoubt/control/client"
 	"github.com/redoubtdb/redoubt/control/spec"
 	"github.com/redoubtdb/redoubt/control/wire"
+	"github.com/redoubtdb/redoubt/internal/base/bytesize"
 )
 
 // starterMemory is the default node memory, on hosts that have four times as much.
@@ -33,6 +35,9 @@ func createOnServer(cmd *cobra.Command, c *apiclient.Client, in spec.Cluster) (m
 		in.NodeMemory = starterMemory
 		for _, h := range hosts {
 			in.NodeMemory = max(spec.MinNodeMemory, min(in.NodeMemory, (h.Memory/4)>>20<<20))
+		}
+		if warning := snapshotSizeWarning(ctx, c, in); warning != "" {
+			cmd.PrintErrln("Warning:", warning)
 		}
 	}
 	if in.ACLName != "" || cmd.Flags().Changed("acl-name") {
@@ -66,6 +71,27 @@ func createOnServer(cmd *cobra.Command, c *apiclient.Client, in spec.Cluster) (m
 		}
 		printLogin(w, in, status, in.Name, password)
 	}, nil
+}
+
+// snapshotSizeWarning returns "" unless in begins with a snapshot of a cluster that had more memory in total.
+// The creation reports a snapshot that cannot be read.
+func snapshotSizeWarning(ctx context.Context, c *apiclient.Client, in spec.Cluster) string {
+	if in.SnapshotName == "" {
+		return ""
+	}
+	var status spec.SnapshotStatus
+	s, err := c.Snapshots.Get(ctx, in.SnapshotName)
+	if err != nil || json.Unmarshal(s.Status, &status) != nil || status.ClusterConfiguration == nil {
+		return ""
+	}
+	was := status.ClusterConfiguration
+	had := was.NodeMemory * bytesize.Size(max(was.NumShards, len(status.URIs), 1))
+	has := in.NodeMemory * bytesize.Size(max(in.NumShards, 1))
+	if had <= has {
+		return ""
+	}
+	return fmt.Sprintf("snapshot %s is from a cluster with %s of node memory over all shards, but %s gets %s by default. "+
+		"If the data does not fit, run `redoubt cluster update %[3]s --node-memory SIZE`.", in.SnapshotName, had.Human(), in.Name, has.Human())
 }
 
 // createWithUser creates a cluster for the user of the same name, which also becomes its default user unless a flag
