@@ -70,4 +70,6 @@ func TestRestoreCommand(t *testing.T) {
 	}
 	clitest.WantContains(t, "the status", mustCLI(t, with("--status")...), "finished", "1 of 1 key")
 	clitest.WantContains(t, "the history", mustCLI(t, "history", "a,b", "--dir", dir), "RESTORE a,b", "redoubt-restore")
+	flush, hint, _ := cli(t, "history", "a*", "--dir", dir)
+	clitest.WantContains(t, "the history of a pattern", flush+hint, "FLUSHALL", "This command takes one key")
 }

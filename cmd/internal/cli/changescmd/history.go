@@ -103,8 +103,10 @@ func (o *historyOptions) run(cmd *cobra.Command, s *target.Session, _ []string) 
 	}
 	o.format.fitTo(cmd.OutOrStdout())
 	out, onTerminal, found := bufio.NewWriter(cmd.OutOrStdout()), output.IsTerminal(cmd.OutOrStdout()), 0
+	existed := false // flushes and swaps are shown for any key
 	searched, err := source.History(ctx, o.HistoryOptions, func(c *changes.Change) error {
 		found++
+		existed = existed || slices.ContainsFunc(c.Effects, func(e changes.Effect) bool { return len(e.Keys) > 0 })
 		if onTerminal {
 			wipe()
 		}
@@ -120,9 +122,9 @@ func (o *historyOptions) run(cmd *cobra.Command, s *target.Session, _ []string) 
 	o.format.explain(cmd.ErrOrStderr())
 	if found == 0 {
 		fmt.Fprintf(cmd.ErrOrStderr(), "No changes to %s were found.\n", output.AppendArg(nil, o.Key))
-		if slices.Contains(o.Key, '*') {
-			fmt.Fprintln(cmd.ErrOrStderr(), "This command takes one key. For a pattern, use `redoubt changes --match`.")
-		}
+	}
+	if !existed && slices.Contains(o.Key, '*') {
+		fmt.Fprintln(cmd.ErrOrStderr(), "This command takes one key. For a pattern, use `redoubt changes --match`.")
 	}
 	if searched.Oldest > 0 && truncated == nil {
 		truncated = []string{fmt.Sprintf("The log before entry %d", searched.Oldest)}
