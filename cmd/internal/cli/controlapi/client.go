@@ -86,6 +86,9 @@ func (a *Options) Open(cmd *cobra.Command) (*apiclient.Client, error) {
 	var retrying func(error)
 	if asJSON, _ := cmd.Flags().GetBool("json"); !asJSON || output.IsTerminal(cmd.ErrOrStderr()) {
 		retrying = output.RetryNotice(cmd.ErrOrStderr())
+		if notice := retrying; a.OnServer() {
+			retrying = func(err error) { notice(fmt.Errorf("%w (`redoubt status` checks the installation)", err)) }
+		}
 	}
 	c, err := apiclient.New(apiclient.Config{URL: a.api, Token: wire.Secret(a.Token), TokenSource: source, CA: ca, Direct: a.OnServer(), UserAgent: "redoubt/" + node.Version(), Warn: warn, Retrying: retrying})
 	if err != nil {
