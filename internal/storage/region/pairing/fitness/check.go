@@ -96,7 +96,8 @@ func (all *Findings) checkDecryption(s Shard) {
 		}
 	}
 	if why != "" {
-		all.add(Pair|Switchover|anyPromotion, "shard %d cannot be decrypted in the standby (%s); start its nodes with the primary region's master key, or with its --kms-key-arn if the cluster has its own", s.Number, why)
+		all.add(Pair|Switchover|anyPromotion, "shard %d cannot be decrypted in the standby (%s); start its nodes with the primary region's master key, or with its --kms-key-arn if the cluster has its own. "+
+			"On a server, delete an unfinished standby and run `redoubt server rotate master-key --from FILE`", s.Number, why)
 	}
 }
 
