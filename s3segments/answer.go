@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"net/url"
 	"strings"
 
 	"github.com/aws/smithy-go"
@@ -63,8 +64,29 @@ func hasStatus(err error, status int) bool {
 // isBare404 reports the answer to a HEAD that does not say what is not there.
 func isBare404(err error) bool { return hasStatus(err, http.StatusNotFound) }
 
-// named says of an error answer that it is not one of S3, if so.
+// unreachable is the error of a request that got no response. Its text omits the SDK's status 0, empty request IDs and URL.
+type unreachable struct {
+	error
+	cause error // of the transport
+}
+
+func (e unreachable) Unwrap() error { return e.error }
+
+func (e unreachable) Error() string {
+	if request, ok := errors.AsType[*url.Error](e.cause); ok {
+		if u, err := url.Parse(request.URL); err == nil {
+			return fmt.Sprintf("cannot reach the object store at %s: %v", u.Host, request.Err)
+		}
+	}
+	return fmt.Sprintf("cannot reach the object store: %v", e.cause)
+}
+
+// named adds to an error that the object store has not responded, or that something else has.
 func named(err error) error {
+	_, nested := errors.AsType[unreachable](err) // from another request, such as a fence's, whose context must stay
+	if send, ok := errors.AsType[*smithyhttp.RequestSendError](err); ok && !nested {
+		return unreachable{err, send.Err}
+	}
 	if r := response(err); r != nil && r.StatusCode/100 != 2 && !saidByS3(err) && !errors.Is(err, errForeign) {
 		return fmt.Errorf("%w (%s): %w", errForeign, r.Status, err)
 	}

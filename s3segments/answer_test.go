@@ -2,9 +2,12 @@ package s3segments
 
 import (
 	"errors"
+	"fmt"
 	"io"
+	"net"
 	"net/http"
 	"strings"
+	"syscall"
 	"testing"
 
 	"github.com/redoubtdb/redoubt/wal"
@@ -108,6 +111,31 @@ func TestAnswersOfOthersAreOutages(t *testing.T) {
 			if errors.Is(err, v) != (v == tt.want) {
 				t.Errorf("%s: %v; want %v", tt.name, err, tt.want)
 			}
+		}
+	}
+}
+
+// refusing is a transport whose connections are refused.
+type refusing struct{}
+
+func (refusing) RoundTrip(*http.Request) (*http.Response, error) {
+	return nil, &net.OpError{Op: "dial", Net: "tcp", Err: syscall.ECONNREFUSED}
+}
+
+func TestErrorsSayThatTheStoreIsUnreachable(t *testing.T) {
+	t.Parallel()
+	for url, at := range map[string]string{"s3://bucket/p": " at store.invalid:9000", onGoogle: "", onAzure: ""} {
+		s := openStore(t, Config{URL: url, Endpoint: "http://store.invalid:9000", PathStyle: at != "", Anonymous: true, Attempts: 2, Transport: refusing{}})
+		_, get := s.Get(t.Context(), "k")
+		_, list := s.Folders(t.Context())
+		want := "(attempt 2): cannot reach the object store" + at + ": dial tcp: connection refused"
+		for _, err := range []error{get, list, s.Put(t.Context(), "k", nil, PutOptions{})} {
+			if !errors.Is(err, syscall.ECONNREFUSED) || !strings.HasSuffix(err.Error(), want) {
+				t.Errorf("%s: %v; want it to end with %q", url, err, want)
+			}
+		}
+		if held := fmt.Errorf("%w: %w", errHeldBack, get); named(held).Error() != held.Error() {
+			t.Errorf("%s: %q has become %q", url, held, named(held))
 		}
 	}
 }
