@@ -9,6 +9,7 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/redoubtdb/redoubt/wal"
 )
@@ -113,6 +114,24 @@ func TestAnswersOfOthersAreOutages(t *testing.T) {
 			}
 		}
 	}
+}
+
+func TestErrorsSayThatTheStoreIsSilent(t *testing.T) {
+	t.Parallel()
+	c := noServer()
+	c.Attempts, c.AttemptTimeout, c.Transport = 1, time.Millisecond, silent{}
+	_, err := openStore(t, c).Folders(t.Context())
+	if !errors.Is(err, errNoAnswer) || !strings.HasSuffix(err.Error(), "): cannot reach the object store: no response") {
+		t.Error(err)
+	}
+}
+
+// silent is a transport that never responds.
+type silent struct{}
+
+func (silent) RoundTrip(r *http.Request) (*http.Response, error) {
+	<-r.Context().Done()
+	return nil, r.Context().Err()
 }
 
 // refusing is a transport whose connections are refused.

@@ -131,6 +131,9 @@ func (s *Store) retry(ctx context.Context, r request) (failed bool, _ error) {
 		if err = named(err); errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
 			err = cutConnection{err}
 		}
+		if _, silent := errors.AsType[*smithy.CanceledError](err); silent && timedOut && !errors.Is(err, errHeldBack) {
+			err = unreachable{err, errors.New("no response")}
+		}
 		if timedOut && err != nil {
 			err = fmt.Errorf("%w (%v): %w", errNoAnswer, time.Since(start).Round(time.Millisecond), err)
 		}
