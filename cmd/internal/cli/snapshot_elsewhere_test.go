@@ -67,6 +67,14 @@ func TestMistypedClusterIsPointedOut(t *testing.T) {
 			}
 		}
 	}
+	verify := []string{"snapshot", "verify", "--json", "--config", c.config}
+	mustCLI(t, "snapshot", "rm", "monday", "--force", "--config", c.config)
+	mustCLI(t, verify...)
+	if stdout, stderr, code := cli(t, append(verify, "--cluster", "shpo")...); code != exit.NotFound {
+		t.Errorf("the check of a mistyped cluster exits with %d: %s%s", code, stdout, stderr)
+	}
+	// Under another prefix, the cluster is known only to etcd, as it is before its first upload.
+	mustCLI(t, append(verify, "--store", "s3://shop-redoubt/empty")...)
 }
 
 func TestServersKeyGoesOnlyToItsOwnEndpoint(t *testing.T) {

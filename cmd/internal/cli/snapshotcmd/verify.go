@@ -73,7 +73,9 @@ made by "redoubt snapshot copy". It does not check the log head, and refuses --r
 				names = append(names, sum.Name)
 			}
 			if len(all) == 0 {
-				s.NoteUnknownCluster(cmd)
+				if err := s.RequireCluster(cmd.Context()); err != nil {
+					return err
+				}
 			}
 		} else if retained, err := followRetained(cmd.Context(), s, names[0]); err != nil {
 			return err

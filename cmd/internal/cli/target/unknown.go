@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
+	"github.com/redoubtdb/redoubt/internal/app/admin"
 	"github.com/redoubtdb/redoubt/s3segments"
 	"github.com/redoubtdb/redoubt/snapshot"
 )
@@ -21,6 +22,22 @@ func (s *Session) NoteUnknownCluster(cmd *cobra.Command) {
 	if hint := s.unknownClusterHint(cmd.Context()); hint != "" {
 		fmt.Fprintf(cmd.ErrOrStderr(), "Note: %s.\n", hint)
 	}
+}
+
+// RequireCluster is for a check that has found nothing to check, and must not pass for a mistyped name. It returns
+// admin.ErrNotFound if neither the store nor etcd has anything of the cluster.
+func (s *Session) RequireCluster(ctx context.Context) error {
+	hint := s.unknownClusterHint(ctx)
+	if hint == "" {
+		return nil
+	}
+	if s.Etcd != nil {
+		// A new cluster's log may still be in etcd alone.
+		if state, err := s.Fence().State(ctx); err != nil || state.Initialized {
+			return err
+		}
+	}
+	return fmt.Errorf("%w: %s", admin.ErrNotFound, hint)
 }
 
 // explainMissing adds the hint to an error about a missing shard or snapshot.
