@@ -28,7 +28,7 @@ var (
 	errNoData = &refusal{status: http.StatusNotFound, kind: wire.ProblemNotFound, title: "Not found",
 		detail: "this control plane has no access to cluster data"}
 	errDataAway = &refusal{status: http.StatusServiceUnavailable, kind: wire.ProblemBusy, title: "Data unavailable",
-		detail: "the data cannot be read right now: try again, or see the control plane's log", retryAfter: 2}
+		detail: "the data cannot be read right now, possibly because the bucket is unavailable: see `redoubt status` or the control plane's log", retryAfter: 2}
 )
 
 // unread is the answer to an error of Data.

@@ -74,7 +74,7 @@ func refuseTakeover(voters []roster.Machine) error {
 	}
 	return roster.Refusef("the installation is running: its etcd has a quorum among %s, and is writing to the bucket. Nothing was changed.\n"+
 		"Repair the network to those machines. To take over from them instead, first power them off, run `systemctl stop redoubt-server`\n"+
-		"on them, or revoke their access to the bucket", strings.Join(names, ", "))
+		"on them, or revoke their access to the bucket. If they were rebuilt to replace this machine, leave them running and stop this one", strings.Join(names, ", "))
 }
 
 // checkMirrorsSilent refuses a rebuild from mirrors whose source still reports to them within watchTime.

@@ -124,7 +124,7 @@ func (o *historyOptions) run(cmd *cobra.Command, s *target.Session, _ []string) 
 		fmt.Fprintf(cmd.ErrOrStderr(), "No changes to %s were found.\n", output.AppendArg(nil, o.Key))
 	}
 	if !existed && slices.Contains(o.Key, '*') {
-		fmt.Fprintln(cmd.ErrOrStderr(), "This command takes one key. For a pattern, use `redoubt changes --match`.")
+		fmt.Fprintln(cmd.ErrOrStderr(), "This command takes one key. For a pattern, use `redoubt changes --from oldest --once --match PATTERN`.")
 	}
 	if searched.Oldest > 0 && truncated == nil {
 		truncated = []string{fmt.Sprintf("The log before entry %d", searched.Oldest)}
