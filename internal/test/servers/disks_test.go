@@ -30,7 +30,8 @@ func TestRecoveryReadsTheSurvivorsDisk(t *testing.T) {
 	b.Start(append(a.JoinArgs(), "--agent-config", agents)...).AwaitReady()
 	app := a.createShop()
 	c.Start(a.JoinArgs()...)
-	c.AwaitReady().AwaitServers("Redundant", "c voter ready")
+	c.AwaitReady()
+	c.awaitThreeVoters()
 	for range 3 {
 		app.write(a)
 	}

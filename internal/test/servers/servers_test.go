@@ -185,7 +185,7 @@ func TestUpgradeAndRecovery(t *testing.T) {
 	saveReplica(all, shop)
 	must(t, os.Rename(s3.ObjectPath("prod/shop/snapshots/memory"), filepath.Join(t.TempDir(), "gone"))) // the recovery must not need it
 	contains(t, b.Run(0, "recover", "--all", "--yes"), "No acknowledged write was lost")
-	b.AwaitServers("Redundant", "a voter ready", "b voter ready", "c voter ready")
+	b.awaitThreeVoters()
 	app.write(c)
 
 	step("a lone survivor needs --force, and the old quorum gives way when it returns")

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -13,6 +14,8 @@ import (
 	"github.com/redoubtdb/redoubt/internal/app/machine/founding"
 	"github.com/redoubtdb/redoubt/internal/app/machine/home"
 	"github.com/redoubtdb/redoubt/internal/app/machine/member"
+	"github.com/redoubtdb/redoubt/internal/app/machine/peer"
+	"github.com/redoubtdb/redoubt/internal/app/machine/roster"
 	"github.com/redoubtdb/redoubt/internal/test/stores"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 )
@@ -39,9 +42,25 @@ func (m *machine) leadsEtcd() bool {
 	return err == nil && h.Leader
 }
 
+// awaitThreeVoters waits until a, b and c vote, and each has saved that. A server learns of a promotion only at its
+// next poll, and shows the roles that it has saved once the quorum is lost.
 func (m *machine) awaitThreeVoters() {
 	m.t.Helper()
 	m.AwaitServers("Redundant", "a voter ready", "b voter ready", "c voter ready")
+	peers := peer.NewClient(m.Dir)
+	defer peers.Close()
+	testenv.Eventually(m.t, patience, "the voters have saved their roles", func(ctx context.Context) error {
+		survey, _ := peers.Survey(ctx, m.State().View)
+		for _, voter := range survey.With(roster.Voter) {
+			if saved := survey.Statuses[voter.ID].View.With(roster.Voter); len(saved) != 3 {
+				return fmt.Errorf("%s has saved %d voters", voter.Name, len(saved))
+			}
+		}
+		if saved := survey.With(roster.Voter); len(saved) != 3 {
+			return fmt.Errorf("%s has saved %d voters", m.Name, len(saved))
+		}
+		return nil
+	})
 }
 
 func TestOldCopiesRejoin(t *testing.T) {
