@@ -111,7 +111,8 @@ func TestHeartbeatOutlastsALimitOnVersions(t *testing.T) {
 func TestIdleInstallationRequests(t *testing.T) {
 	testenv.Exhaustive(t)
 	t.Parallel()
-	const settle, minutes, monthlyLimit = 5 * time.Minute, 5, 6.0
+	// The servers read the bucket's clock every 10 minutes, which a shorter count would miss or overstate.
+	const settle, minutes, monthlyLimit = 5 * time.Minute, 10, 6.0
 	var mu sync.Mutex
 	counts := map[string]float64{}
 	s3, program := stores.StartVersityGW(t), testenv.Redoubt(t)
