@@ -3,6 +3,8 @@ package cli
 import (
 	"net/http"
 	"net/http/httptest"
+	"net/http/httputil"
+	"net/url"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -75,6 +77,24 @@ func TestMistypedClusterIsPointedOut(t *testing.T) {
 	}
 	// Under another prefix, the cluster is known only to etcd, as it is before its first upload.
 	mustCLI(t, append(verify, "--store", "s3://shop-redoubt/empty")...)
+
+	// A listing that fails does not show that the cluster exists.
+	store, err := url.Parse(c.s3.URL())
+	if err != nil {
+		t.Fatal(err)
+	}
+	denying := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Query().Get("prefix") == "prod/shpo/" {
+			http.Error(w, "<Error><Code>AccessDenied</Code></Error>", http.StatusForbidden)
+			return
+		}
+		httputil.NewSingleHostReverseProxy(store).ServeHTTP(w, r)
+	}))
+	defer denying.Close()
+	stdout, stderr, code := cli(t, append(verify, "--cluster", "shpo", "--store-endpoint", denying.URL)...)
+	if code == exit.OK || !strings.Contains(stdout+stderr, "AccessDenied") {
+		t.Errorf("the check exits with %d after a failed listing: %s%s", code, stdout, stderr)
+	}
 }
 
 func TestServersKeyGoesOnlyToItsOwnEndpoint(t *testing.T) {

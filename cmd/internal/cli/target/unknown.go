@@ -25,11 +25,11 @@ func (s *Session) NoteUnknownCluster(cmd *cobra.Command) {
 }
 
 // RequireCluster is for a check that has found nothing to check, and must not pass for a mistyped name. It returns
-// admin.ErrNotFound if neither the store nor etcd has anything of the cluster.
+// admin.ErrNotFound if neither the store nor etcd has anything of the cluster, and their error if they cannot tell.
 func (s *Session) RequireCluster(ctx context.Context) error {
-	hint := s.unknownClusterHint(ctx)
+	hint, err := s.checkStored(ctx)
 	if hint == "" {
-		return nil
+		return err
 	}
 	if s.Etcd != nil {
 		// A new cluster's log may still be in etcd alone.
@@ -51,20 +51,28 @@ func (s *Session) explainMissing(ctx context.Context, err error) error {
 	return err
 }
 
-// unknownClusterHint returns "" unless a listing shows that the cluster has no object at all.
+// unknownClusterHint is checkStored for a note, which must neither delay nor fail its command.
 func (s *Session) unknownClusterHint(ctx context.Context) string {
-	if s.Store == nil || s.DevPID != 0 || s.Conn.Cluster == "" {
-		return ""
-	}
 	ctx, cancel := context.WithTimeout(ctx, noteTimeout)
 	defer cancel()
-	found := errors.New("found an object")
-	if s.Store.List(ctx, "", func(s3segments.ObjectInfo) error { return found }) != nil {
-		return ""
+	hint, _ := s.checkStored(ctx)
+	return hint
+}
+
+// checkStored returns a hint if a listing shows that the cluster has no object at all.
+func (s *Session) checkStored(ctx context.Context) (hint string, err error) {
+	if s.Store == nil || s.DevPID != 0 || s.Conn.Cluster == "" {
+		return "", nil
 	}
-	hint := fmt.Sprintf("nothing is stored for cluster %s in %s, so check its name", s.Conn.Cluster, s.Store.URL(""))
+	found := errors.New("found an object")
+	if err := s.Store.List(ctx, "", func(s3segments.ObjectInfo) error { return found }); errors.Is(err, found) {
+		return "", nil
+	} else if err != nil {
+		return "", err
+	}
+	hint = fmt.Sprintf("nothing is stored for cluster %s in %s, so check its name", s.Conn.Cluster, s.Store.URL(""))
 	if s.OnServer {
 		hint += " with `redoubt cluster ls`"
 	}
-	return hint
+	return hint, nil
 }
