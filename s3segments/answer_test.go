@@ -9,8 +9,8 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-	"time"
 
+	"github.com/redoubtdb/redoubt/internal/test/bubble"
 	"github.com/redoubtdb/redoubt/wal"
 )
 
@@ -116,14 +116,16 @@ func TestAnswersOfOthersAreOutages(t *testing.T) {
 	}
 }
 
+// The simulated clock advances only once the request waits in the transport, so the timeout cannot end an earlier step.
 func TestErrorsSayThatTheStoreIsSilent(t *testing.T) {
-	t.Parallel()
-	c := noServer()
-	c.Attempts, c.AttemptTimeout, c.Transport = 1, time.Millisecond, silent{}
-	_, err := openStore(t, c).Folders(t.Context())
-	if !errors.Is(err, errNoAnswer) || !strings.HasSuffix(err.Error(), "): cannot reach the object store: no response") {
-		t.Error(err)
-	}
+	bubble.Test(t, func(t *testing.T) {
+		c := noServer()
+		c.Attempts, c.Transport = 1, silent{}
+		_, err := openStore(t, c).Folders(t.Context())
+		if !errors.Is(err, errNoAnswer) || !strings.HasSuffix(err.Error(), "): cannot reach the object store: no response") {
+			t.Error(err)
+		}
+	})
 }
 
 // silent is a transport that never responds.
