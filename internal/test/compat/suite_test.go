@@ -78,9 +78,21 @@ func TestRunGroupEndsAll(t *testing.T) {
 		}
 		return nil
 	})
-	ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
-	defer cancel()
-	out, err = runGroup(ctx, t.TempDir(), output, "sh", "-c", "echo before; sleep 1000 & wait")
+	ctx, expire := context.WithTimeout(t.Context(), time.Minute)
+	printed := make(chan error, 1)
+	go func() {
+		defer expire()
+		printed <- testenv.Await(ctx, "the program has printed", func(context.Context) error {
+			if text, err := os.ReadFile(output); string(text) != "before\n" {
+				return fmt.Errorf("%q, %v", text, err)
+			}
+			return nil
+		})
+	}()
+	out, err = runGroup(expiring{ctx}, t.TempDir(), output, "sh", "-c", "echo before; sleep 1000 & wait")
+	if err := <-printed; err != nil {
+		t.Error(err)
+	}
 	if err != nil || !strings.Contains(out, "before") || !strings.Contains(out, "[exception]") {
 		t.Errorf("out of time: %q, %v", out, err)
 	}
@@ -89,4 +101,14 @@ func TestRunGroupEndsAll(t *testing.T) {
 	if _, err := runGroup(ctx, t.TempDir(), output, "sh", "-c", "echo"); err == nil {
 		t.Error("a run that was given up is no result")
 	}
+}
+
+// expiring reports a cancellation as an exceeded deadline, so that a test can choose when the time runs out.
+type expiring struct{ context.Context }
+
+func (e expiring) Err() error {
+	if e.Context.Err() != nil {
+		return context.DeadlineExceeded
+	}
+	return nil
 }
