@@ -74,6 +74,17 @@ func TestDeletionIsUndone(t *testing.T) {
 	m.AwaitOutput("cluster show shop --json", `"num_shards": 2`, `"encrypt_snapshots": true`)
 	m.AwaitOutput("snapshot show "+final, "expires")
 
+	step("a copy of the deleted cluster's snapshot is verified by its checksums")
+	m.says(0, "snapshot verify --cluster shop", "verified only by name: "+final)
+	archive := s3.URL("archive")
+	m.says(0, "snapshot copy "+final+" --cluster shop --to-path-style --to-region "+s3.Region+" --to-endpoint "+s3.Endpoint+" --to "+archive)
+	verify := "snapshot verify " + final + " --cluster shop --store-path-style --region " + s3.Region + " --store-endpoint " + s3.Endpoint + " --store " + archive
+	m.says(3, verify, "--checksums-only")
+	m.says(0, verify+" --checksums-only", final+": ok")
+	m.says(2, verify+" --checksums-only --replay", "cannot be combined")
+	must(t, os.WriteFile(s3.ObjectPath("archive/shop/snapshots/"+final+"/0001.rdb"), []byte("damaged"), 0o600))
+	m.says(3, verify+" --checksums-only", "0001.rdb")
+
 	step("doctor warns while the ACL has the user default")
 	m.says(0, "acl update shop --add-user default")
 	testenv.Eventually(t, patience, "doctor's warning", func(context.Context) error {

@@ -26,6 +26,9 @@ command needs neither etcd nor the master key. If it is interrupted, run it agai
 
 To restore the copy, use "redoubt snapshot import --from-cluster" with that bucket.
 
+A deleted cluster's snapshot has no data keys. Check its copy with "redoubt snapshot verify
+--checksums-only", and restore it with "redoubt cluster create --snapshot-uris".
+
 ` + exit.Help,
 		Example: `  redoubt snapshot copy before-deploy --config node.yaml --to s3://shop-archive/prod --to-region eu-west-1`,
 		Args: func(cmd *cobra.Command, args []string) error {

@@ -5,6 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
+	"path"
+	"slices"
 	"strings"
 
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/output"
@@ -21,7 +24,7 @@ func followRetained(ctx context.Context, s *target.Session, name string) (bool, 
 	if _, err := s.Repo().Show(ctx, name); !errors.Is(err, snapshot.ErrNotFound) {
 		return false, nil // the command meets any error itself
 	}
-	found := findRetained(ctx, s, name)
+	found := findRetained(ctx, s)[name]
 	if len(found) == 0 {
 		return false, nil
 	}
@@ -39,8 +42,9 @@ func followRetained(ctx context.Context, s *target.Session, name string) (bool, 
 	return true, nil
 }
 
-// findRetained returns the values of --store under which deleted clusters of the session's name have a snapshot.
-func findRetained(ctx context.Context, s *target.Session, name string) (stores []string) {
+// findRetained returns the snapshots that deleted clusters of the session's name have left. It maps each name to the
+// values of --store under which it is found.
+func findRetained(ctx context.Context, s *target.Session) map[string][]string {
 	conn := s.Conn
 	conn.Cluster, conn.Store = "", strings.TrimRight(conn.Store, "/")+"/"+bucketkeys.DeletedFolder
 	deleted, err := conn.OpenStore(ctx, nil, nil)
@@ -48,17 +52,26 @@ func findRetained(ctx context.Context, s *target.Session, name string) (stores [
 		return nil
 	}
 	defer deleted.Close()
+	stores := map[string][]string{}
 	_ = deleted.List(ctx, "", func(o s3segments.ObjectInfo) error { // the credentials may be limited to the cluster's folder
+		name := path.Base(path.Dir(o.Key))
 		if folder, ok := strings.CutSuffix("/"+o.Key, "/"+s.Conn.Cluster+"/"+bucketkeys.Manifest(name)); ok {
-			stores = append(stores, conn.Store+folder)
+			stores[name] = append(stores[name], conn.Store+folder)
 		}
 		return nil
 	})
 	return stores
 }
 
-// verifyRetained compares only checksums, because the data keys that open the manifest's digests went with the cluster.
-func verifyRetained(ctx context.Context, w io.Writer, s *target.Session, name string, asJSON bool) error {
+// noteRetained names the snapshots that a check of all of a cluster's snapshots leaves out.
+func noteRetained(ctx context.Context, w io.Writer, s *target.Session) {
+	if names := slices.Sorted(maps.Keys(findRetained(ctx, s))); len(names) > 0 {
+		fmt.Fprintf(w, "Note: the snapshots of the deleted cluster %s are verified only by name: %s.\n", s.Conn.Cluster, strings.Join(names, ", "))
+	}
+}
+
+// verifyChecksums needs no data key. The keys that open a manifest's digests are deleted with the cluster.
+func verifyChecksums(ctx context.Context, w io.Writer, s *target.Session, name string, asJSON bool) error {
 	m, err := s.Repo().Show(ctx, name)
 	if err == nil {
 		err = snapshot.CheckFiles(ctx, s.Repo(), m)

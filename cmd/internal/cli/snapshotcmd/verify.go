@@ -13,6 +13,7 @@ import (
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/output"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/target"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/usage"
+	"github.com/redoubtdb/redoubt/internal/crypto/keyring"
 	"github.com/redoubtdb/redoubt/snapshot"
 )
 
@@ -30,7 +31,14 @@ func newSnapshotVerify() *cobra.Command {
 		Use: "verify [NAME]", Short: "Verify snapshots against their manifests",
 		Long: `Downloads the named snapshot, or all snapshots if no name is given, decodes every value
 and compares it with its manifest: size, SHA-256, log position, number of keys, and the
-digest of all keys and values.
+digest of all keys and values. It checks every shard, whatever --shard says.
+
+Without a name, the command verifies the snapshots that the store holds, and succeeds if
+the cluster has none. To fail if a snapshot has disappeared, give its name.
+
+A deleted cluster's snapshot is verified only by name, and only against its checksums,
+because the data keys were deleted with the cluster. For a copy that was made after the
+deletion, add --checksums-only.
 
 --replay also rebuilds the same data from the previous snapshot and the log between the
 two, and compares the digests. If that part of the log has been cleaned up, as it usually
@@ -51,9 +59,13 @@ made by "redoubt snapshot copy". It does not check the log head, and refuses --r
 		},
 	}
 	replay := cmd.Flags().Bool("replay", false, "also rebuild the data from the log and compare the digests")
+	checksumsOnly := cmd.Flags().Bool("checksums-only", false, "only compare the named snapshot's files with their SHA-256, which needs no key")
 	asJSON := output.AddJSONFlag(cmd)
 	t := target.AddFlags(cmd)
-	t.Prepare = func(*cobra.Command) error {
+	t.Prepare = func(cmd *cobra.Command) error {
+		if *checksumsOnly && (*replay || cmd.Flags().NArg() == 0) {
+			return usage.Errorf(cmd, "--checksums-only needs the name of a snapshot, and cannot be combined with --replay")
+		}
 		t.EtcdOptional = t.Conn.Store != "" && len(t.Conn.Etcd) == 0
 		return nil
 	}
@@ -72,6 +84,7 @@ made by "redoubt snapshot copy". It does not check the log head, and refuses --r
 			for _, sum := range all {
 				names = append(names, sum.Name)
 			}
+			noteRetained(cmd.Context(), cmd.ErrOrStderr(), s)
 			if len(all) == 0 {
 				if err := s.RequireCluster(cmd.Context()); err != nil {
 					return err
@@ -81,8 +94,8 @@ made by "redoubt snapshot copy". It does not check the log head, and refuses --r
 			return err
 		} else if retained && *replay {
 			return usage.Errorf(cmd, "the log of snapshot %s was deleted with its cluster: omit --replay", names[0])
-		} else if retained {
-			return verifyRetained(cmd.Context(), cmd.OutOrStdout(), s, names[0], *asJSON)
+		} else if retained || *checksumsOnly {
+			return verifyChecksums(cmd.Context(), cmd.OutOrStdout(), s, names[0], *asJSON)
 		}
 		p := output.NewProgress(cmd.ErrOrStderr(), "verifying")
 		results, err := verifySnapshots(cmd.Context(), s, names, *replay, p)
@@ -100,6 +113,10 @@ made by "redoubt snapshot copy". It does not check the log head, and refuses --r
 		}
 		for _, r := range results {
 			err = errors.Join(err, r.err)
+		}
+		if errors.Is(err, keyring.ErrLost) && s.Etcd == nil {
+			// A missing key does not show that the cluster was deleted, so the weaker check is the user's choice.
+			return fmt.Errorf("%w\nNote: a copy that was made after its cluster's deletion needs no data key. Verify it with --checksums-only", err)
 		}
 		return err
 	})
