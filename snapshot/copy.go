@@ -22,6 +22,8 @@ type Copy struct {
 	To   *s3segments.Store
 	// Name is the copy's. Empty: that of the original.
 	Name string
+	// Recheck also reads the files of a finished copy, and stores those that are missing. Otherwise its manifest suffices.
+	Recheck bool
 	// TempDir holds one file at a time. Empty: the system's temporary directory.
 	TempDir string
 	// Publish stores the manifest, unless its key exists.
@@ -62,7 +64,9 @@ func (c Copy) run(ctx context.Context, m *Manifest) error {
 		exists[o.Key] = true
 	}
 	if exists[key] {
-		return c.compareManifest(ctx, key, body)
+		if err := c.compareManifest(ctx, key, body); err != nil || !c.Recheck {
+			return err
+		}
 	}
 	for i, s := range m.Shards {
 		if err = s3segments.ErrExists; !exists[s.RDB.Key] {

@@ -13,6 +13,7 @@ import (
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/exit"
 	"github.com/redoubtdb/redoubt/internal/app/machine/home"
 	"github.com/redoubtdb/redoubt/internal/test/keytest"
+	"github.com/redoubtdb/redoubt/s3segments"
 )
 
 func TestCopyIsVerifiedWithoutEtcd(t *testing.T) {
@@ -37,6 +38,35 @@ func TestCopyIsVerifiedWithoutEtcd(t *testing.T) {
 			t.Errorf("%v: exit code %d", c.flags, code)
 		}
 	}
+}
+
+func TestRepeatedCopyChecksTheFiles(t *testing.T) {
+	t.Parallel()
+	c := newClusterWithoutEtcd(t)
+	c.newEtcd(t)
+	mustCLI(t, "snapshot", "import", clitest.ConfFile(t, "*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$1\r\nv\r\n"), "--name", "monday", "--config", c.config)
+	copyIt := []string{"snapshot", "copy", "monday", "--config", c.config, "--to", "s3://shop-redoubt/archive", "--to-endpoint", c.s3.URL(), "--to-path-style"}
+	mustCLI(t, copyIt...)
+	mustCLI(t, copyIt...)
+	archive, err := s3segments.OpenStore(t.Context(), s3segments.Config{
+		URL: "s3://shop-redoubt/archive", Cluster: "shop", Endpoint: c.s3.URL(), PathStyle: true, AccessKey: "key", SecretKey: "secret",
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer archive.Close()
+	const file = "snapshots/monday/0002.rdb"
+	if err := archive.Put(t.Context(), file, []byte("damaged"), s3segments.PutOptions{}); err != nil {
+		t.Fatal(err)
+	}
+	if stdout, stderr, code := cli(t, copyIt...); code == exit.OK || !strings.Contains(stderr, file) {
+		t.Errorf("the copy onto a damaged file exits with %d: %s%s", code, stdout, stderr)
+	}
+	if err := archive.Delete(t.Context(), file); err != nil {
+		t.Fatal(err)
+	}
+	mustCLI(t, copyIt...)
+	mustCLI(t, "snapshot", "verify", "monday", "--cluster", "shop", "--store", "s3://shop-redoubt/archive", "--store-endpoint", c.s3.URL(), "--store-path-style")
 }
 
 func TestCopyErrorsNameTheSide(t *testing.T) {

@@ -23,11 +23,13 @@ func newSnapshotCopy() *cobra.Command {
 		Long: `Copies one snapshot, with the wrapped data keys that it needs, to the cluster's folder in
 another bucket. Each file is verified against the manifest, which is stored last. The
 command needs neither etcd nor the master key. If it is interrupted, run it again.
+To repair a damaged copy, delete the damaged file from it, and run the command again.
 
 To restore the copy, use "redoubt snapshot import --from-cluster" with that bucket.
 
-A deleted cluster's snapshot has no data keys. Check its copy with "redoubt snapshot verify
---checksums-only", and restore it with "redoubt cluster create --snapshot-uris".
+A deleted cluster's snapshot has no data keys. Check its copy with
+"redoubt snapshot verify --checksums-only", and restore it with
+"redoubt cluster create --snapshot-uris".
 
 ` + exit.Help,
 		Example: `  redoubt snapshot copy before-deploy --config node.yaml --to s3://shop-archive/prod --to-region eu-west-1`,
@@ -39,7 +41,7 @@ A deleted cluster's snapshot has no data keys. Check its copy with "redoubt snap
 		},
 	}
 	var to connect.Remote
-	var job snapshot.Copy
+	job := snapshot.Copy{Recheck: true} // no scrub reads this copy, so its manifest does not show that its files are intact
 	to.AddFlags(cmd.Flags(), "to")
 	cmd.Flags().StringVar(&job.TempDir, "temp-dir", "", "directory that holds each file until it is uploaded (default: the system's temporary directory)")
 	asJSON := output.AddJSONFlag(cmd)
