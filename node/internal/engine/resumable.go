@@ -28,6 +28,8 @@ type Link interface {
 	Confirm(c Confirmation, replies []byte, seq, generation uint64)
 	// Broken reports whether the link has failed. If not, and the client is gone, this node has closed it on purpose.
 	Broken() bool
+	// Finished reports whether the relay has said that it will not resume.
+	Finished() bool
 }
 
 // Resumable is a session whose relay can continue it on another link (package resume). It lasts for one link and

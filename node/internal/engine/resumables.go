@@ -21,7 +21,8 @@ import (
 const (
 	// generationTime is how long a generation of records lasts unless it fills up. A record lasts one to two of them.
 	generationTime = time.Minute
-	// maxDropped is how many connections with a broken link a primary remembers, each for generationTime.
+	// maxDropped is how many connections with a broken link a primary remembers, each for generationTime. It
+	// remembers as many that it has closed on purpose.
 	maxDropped = 1 << 16
 	// unadmittedReplies is how many bytes of replies a unit logs without a check that the log head has room for them.
 	unadmittedReplies = 1 << 10
@@ -75,6 +76,7 @@ type Resumables struct {
 	env     resumeEnv
 	linked  map[uint64]*Resumable
 	dropped map[uint64]time.Time // when their link broke
+	closed  map[uint64]time.Time // when this node closed them on purpose
 	began   time.Time            // the current generation, or the term if that is later
 
 	scratch  []byte
@@ -84,6 +86,7 @@ type Resumables struct {
 
 func (rs *Resumables) beginTerm() {
 	rs.linked, rs.dropped, rs.began = map[uint64]*Resumable{}, map[uint64]time.Time{}, time.Now()
+	rs.closed = map[uint64]time.Time{}
 }
 
 // Attach sets r up for a session, before its first command. carrier is as for Session.Leave. Start must follow, after
@@ -102,7 +105,8 @@ func (rs *Resumables) Attach(r *Resumable, s *Session, l Link, carrier string) {
 func (rs *Resumables) Resume(r *Resumable, req resume.Request) (json.RawMessage, error) {
 	rs.env.betweenScripts.Lock()
 	defer rs.env.betweenScripts.Unlock()
-	if r.term != rs.env.term() || !r.term.active() {
+	// A link can notice the end of the lease before the node steps down. Its connection must reach the next primary.
+	if r.term != rs.env.term() || !r.term.active() || !r.term.Valid() {
 		return nil, ErrLost
 	}
 	t, ok := rs.env.key.unseal(req.Token, r.carrier)
@@ -125,6 +129,8 @@ func (rs *Resumables) Resume(r *Resumable, req resume.Request) (json.RawMessage,
 		return nil, Refusal(why)
 	case !mayContinue && r.carrier == Sidecar && t.anonymous():
 		return nil, Refusal(resume.Denied)
+	case !mayContinue && rs.closed[t.ID].IsZero():
+		return nil, Refusal(resume.Expired) // the relay would not count Ended
 	case !mayContinue:
 		return nil, Refusal(resume.Ended)
 	case !plan.Replay:
@@ -146,7 +152,7 @@ func (rs *Resumables) Resume(r *Resumable, req resume.Request) (json.RawMessage,
 }
 
 // fence ends a connection's old link, which then executes nothing more. It reports false if this primary has closed
-// the connection on purpose, as with CLIENT KILL.
+// the connection on purpose, as with CLIENT KILL, or has forgotten it.
 func (rs *Resumables) fence(t token) (mayContinue bool) {
 	if old := rs.linked[t.ID]; old != nil {
 		rs.unlink(old, broken.Is(broken.UnfencedLink) || old.s.end(errSuperseded) || old.link.Broken())
@@ -161,9 +167,13 @@ func (rs *Resumables) unlink(r *Resumable, mayContinue bool) {
 		return
 	}
 	delete(rs.linked, id)
-	anonymous := r.carrier == Sidecar && !r.s.authenticated // it could displace the connections of users
-	if delete(rs.dropped, id); mayContinue && !anonymous && len(rs.dropped) < maxDropped {
+	delete(rs.dropped, id)
+	switch {
+	case r.carrier == Sidecar && !r.s.authenticated: // it could displace the connections of users
+	case mayContinue && len(rs.dropped) < maxDropped:
 		rs.dropped[id] = time.Now()
+	case !mayContinue && !r.link.Finished() && len(rs.closed) < maxDropped:
+		rs.closed[id] = time.Now()
 	}
 }
 
@@ -261,7 +271,9 @@ func (rs *Resumables) expire(now time.Time) (stale []*Resumable) {
 			return nil
 		})
 	}
-	maps.DeleteFunc(rs.dropped, func(_ uint64, at time.Time) bool { return now.Sub(at) >= generationTime })
+	old := func(_ uint64, at time.Time) bool { return now.Sub(at) >= generationTime }
+	maps.DeleteFunc(rs.dropped, old)
+	maps.DeleteFunc(rs.closed, old)
 	for _, r := range rs.linked {
 		if !r.issued.IsZero() && r.stale(now) {
 			stale = append(stale, r)

@@ -100,6 +100,9 @@ func (l *link) Broken() bool {
 	return !l.finished.Load() && (l.refused.Load() || err == errLinkBroken || errors.As(err, new(writeError)))
 }
 
+// Finished implements engine.Link.
+func (l *link) Finished() bool { return l.finished.Load() }
+
 // Confirm implements engine.Link.
 func (l *link) Confirm(c engine.Confirmation, replies []byte, seq, generation uint64) {
 	l.c.out.push(appendConfirmed(nil, c, replies), seq, &l.c.srv.engine.Commits, generation)

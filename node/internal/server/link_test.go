@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"io"
 	"strings"
 	"testing"
 	"time"
@@ -287,4 +288,33 @@ func TestRecordsAreBoundedInTotal(t *testing.T) {
 	if n := s.engine.Keyspace().Replies().Len(); n > most {
 		t.Errorf("%d records of %d bytes", n, size)
 	}
+}
+
+// After a stall of the primary's machine, a link notices the end of the lease before the node steps down.
+func TestLostLinkIsNotRefusedBeforeTheStepDown(t *testing.T) {
+	s := leadLinks(t)
+	r := linkTo(s)
+	r.ask("INCR n")
+	s.log.Lose()
+	r.send("GET n")
+	s.awaitNoClients()
+
+	r.connect(s, &r.request)
+	if got, _ := io.ReadAll(r.nc); len(got) > 0 {
+		t.Fatalf("the deposed primary has answered %q, so the relay will not try the next one", got)
+	}
+	r.resumeAt(s.crash())
+	r.want(r.replies(), "$1 1")
+}
+
+// The relay does not count "ended", so only a connection that was closed on purpose may get it.
+func TestForgottenLinkIsRefusedAsAFailure(t *testing.T) {
+	s := leadLinks(t)
+	r := linkTo(s)
+	r.ask("PING")
+	r.nc.Close()
+	s.awaitNoClients()
+	s.engine.Resumables.Maintain(time.Now().Add(time.Hour))
+	r.resumeAt(s)
+	r.want(r.replies(), "closed: expired")
 }
