@@ -139,6 +139,7 @@ type Appender struct {
 	open     *batch   // takes the next unit; its seq follows the last of full
 	wanted   int      // units in open that gather waits for, and before which it is not woken; 0: it does not
 	err      error
+	closed   bool          // by Close or Suspend; err is set
 	room     chan struct{} // closed when queued falls below MaxQueue; nil: nobody waits
 	waiters  []waiter
 }
@@ -192,7 +193,10 @@ func newAppender(w Writer, epoch int64, tail Position, cfg AppenderConfig) (_ *A
 
 // Add queues a unit and returns the seq of the entry it will be in. The unit's
 // bytes are copied. Add never blocks: callers bound the queue with WaitRoom
-// before they execute. Once the Appender has ended, Add returns the reason.
+// before they execute. After Close or Suspend, Add returns why the Appender has ended.
+//
+// A failed Appender still takes units, for Suspend to return. The caller cannot know of the failure before it
+// executes, and could not keep data with a change that is in no entry.
 func (a *Appender) Add(u *Unit) (uint64, error) {
 	if broken.Is(broken.SplitTransaction) && u.Len() > 1 {
 		return a.addSplit(u)
@@ -203,7 +207,7 @@ func (a *Appender) Add(u *Unit) (uint64, error) {
 	}
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if a.err != nil {
+	if a.closed {
 		return 0, a.err
 	}
 	isLarge := size >= large.From
@@ -407,14 +411,21 @@ func (a *Appender) Err() error {
 // Close stops the Appender and waits for its goroutine. What is queued is not
 // appended: Drain first to keep it. It is idempotent.
 func (a *Appender) Close() error {
-	a.fail(ErrClosed)
-	a.cancel()
-	<-a.done
+	a.stop()
 	a.drop()
 	if err := a.Err(); !errors.Is(err, ErrClosed) {
 		return err
 	}
 	return nil
+}
+
+// stop refuses further units, and waits for the senders.
+func (a *Appender) stop() {
+	a.abort(ErrClosed)
+	a.mu.Lock()
+	a.closed = true
+	a.mu.Unlock()
+	<-a.done
 }
 
 // drop lets go of what will not be appended.

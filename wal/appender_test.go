@@ -127,13 +127,16 @@ func TestFencedAppenderEnds(t *testing.T) {
 	if err := a.WaitCommitted(t.Context(), seq); !errors.Is(err, ErrFenced) {
 		t.Fatalf("waiting for a lost entry: %v", err)
 	}
-	if _, err := a.Add(unit(0, "SET", "c", "3")); !errors.Is(err, ErrFenced) {
-		t.Fatalf("Add after the fence: %v", err)
+	if err := a.WaitCommitted(t.Context(), add(t, a, "SET", "c", "3")); !errors.Is(err, ErrFenced) {
+		t.Fatalf("waiting for a unit that was added after the fence: %v", err)
 	}
 	for range 2 {
 		if err := a.Close(); !errors.Is(err, ErrFenced) {
 			t.Fatalf("Close: %v", err)
 		}
+	}
+	if _, err := a.Add(unit(0, "SET", "d", "4")); !errors.Is(err, ErrFenced) {
+		t.Fatalf("Add after Close: %v", err)
 	}
 }
 

@@ -14,8 +14,7 @@ type Unfinished struct {
 
 // Suspend is Close, but returns what is not known to be committed. It must be the first call of either.
 func (a *Appender) Suspend() *Unfinished {
-	a.abort(ErrClosed)
-	<-a.done
+	a.stop()
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	u := &Unfinished{tail: a.tail, time: a.tailTime}
