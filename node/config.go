@@ -83,6 +83,8 @@ type Config struct {
 
 	// RefuseWrites is asked before each write; its error is the reply. It must be quick. Nil: none is.
 	RefuseWrites func() error
+	// StoredReplyBudget lets tests lower how many bytes of stored replies may await their relay's acknowledgement. 0: 8 MiB.
+	StoredReplyBudget int
 
 	LeaseTTL    time.Duration `setting:"lease-ttl"`    // whole seconds
 	HeadLimit   int64         `setting:"head-limit"`   // bytes

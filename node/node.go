@@ -145,6 +145,8 @@ func New(cfg Config) (*Node, error) {
 			InlineCollections: true,
 		}), Logger: n.log, Audit: cfg.Audit, Host: host{n}, Zone: cfg.AZ, Cluster: view, Shard: cfg.Shard, Clock: n.clock.At,
 		Clients: func(yield func(*engine.Session) bool) { n.server.Sessions(yield) },
+
+		StoredReplyBudget: cfg.StoredReplyBudget,
 	})
 	n.startMesh()
 	n.snapshotter = n.newSnapshotter()

@@ -41,6 +41,7 @@ const (
 	ReplyGapIgnored Variant = "reply-gap-ignored"
 	ReplyUncompared Variant = "reply-uncompared"
 	HangUpIgnored   Variant = "hang-up-ignored"
+	OffsetsFreed    Variant = "offsets-freed"
 
 	StaleReference       Variant = "stale-reference"
 	UncheckedReference   Variant = "unchecked-reference"
@@ -91,7 +92,7 @@ func (v Variant) Sharded() bool {
 // and to a scenario of the simulation. Random faults are not expected to find it.
 func (v Variant) Enumerated() bool {
 	return v == UnfencedLink || v == ExpiryIgnored || v == RecoveryIgnored || v == ReplyGapIgnored || v == ReplyUncompared || v == HangUpIgnored ||
-		v == CacheKept || v == PushConfirmsMulti || v == ReleaseUncounted
+		v == CacheKept || v == PushConfirmsMulti || v == ReleaseUncounted || v == OffsetsFreed
 }
 
 // Scripted reports whether the variant is left to a scenario of resumption in the simulation. It depends on data, which
@@ -141,6 +142,7 @@ func All() []Info {
 		{UnloggedReply, 22, "a write of a forwarded connection is logged without its record"},
 		{UnfencedLink, 22, "a connection's old link continues to execute after it has resumed on the same primary"},
 		{ExpiryIgnored, 22, "a connection resumes although its record may have expired"},
+		{OffsetsFreed, 22, "a record's offsets are dropped together with its replies"},
 		{RecoveryIgnored, 22, "a connection resumes although a recovery may have lost its record"},
 		{ReplyGapIgnored, 22, "requests are executed again if the record lacks some of their replies"},
 		{ReplyUncompared, 22, "a reply that was partly delivered is completed with the rest of a different one"},

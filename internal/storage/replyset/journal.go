@@ -86,6 +86,9 @@ func (j *Journal) keepUnlogged(n int) {
 	}
 }
 
+// Unacked is how many bytes of replies the record has after the next Write, at most, without that command's own.
+func (j *Journal) Unacked() int { return j.unacked(MaxRecord, j.Out) }
+
 // Write notes a command that ends at request offset in, applies its change to s, and returns that for the command's
 // unit. The change's Update is appended to buf.
 func (j *Journal) Write(s *Set, in uint64, reply, buf []byte) Change {

@@ -8,6 +8,12 @@
 // The primary logs the start of each generation. So all nodes drop the same records at the same entry, and whether a
 // record may have expired depends on no clock.
 //
+// # Memory
+//
+// A record with more than SmallReplies bytes of replies is large. Those bytes fill no generation, because that would
+// drop records whose replies are still on their way. The primary frees them one record at a time instead (Holders).
+// The offsets stay until their generation ends: a missing record means that the connection has not written.
+//
 // # Encoding
 //
 // A change is relative to the connection's record, or to an empty one. Its first word is:
@@ -47,8 +53,15 @@ import (
 )
 
 const (
-	// MaxGeneration is the memory in bytes at which a generation is full.
-	MaxGeneration = 16 << 20
+	// MaxMemory limits a Set, in bytes.
+	MaxMemory = 32 << 20
+	// DefaultBudget is how many bytes of large records may await their confirmation before writes wait.
+	DefaultBudget = 8 << 20
+	// MaxGeneration is the memory in bytes at which a generation is full. Two of them leave room for the budget, and
+	// for the write that exceeds it.
+	MaxGeneration = (MaxMemory - DefaultBudget - 2*MaxRecord) / 2
+	// SmallReplies is the most bytes of replies in a record that is not large.
+	SmallReplies = 512
 	// recordMemory is what a record takes apart from its replies and session.
 	recordMemory = 128
 	idSize       = 8
@@ -59,6 +72,8 @@ type Record struct {
 	In, Out uint64 // the offsets of requests and replies
 	Replies []byte // those that end at Out
 	Session []byte // opaque; empty if the relay has the current one
+
+	changed uint64 // orders the records by their last change; 0 after Load
 }
 
 // From is the offset of the first stored reply.
@@ -66,12 +81,33 @@ func (r Record) From() uint64 { return r.Out - uint64(len(r.Replies)) }
 
 func (r Record) memory() int { return recordMemory + len(r.Replies) + len(r.Session) }
 
+// large is the size of the replies if the record is large, and otherwise 0.
+func (r *Record) large() int {
+	if len(r.Replies) <= SmallReplies {
+		return 0
+	}
+	return len(r.Replies)
+}
+
 // Set holds records by connection ID. The zero value is empty. It is not safe for concurrent use.
 type Set struct {
 	generation uint64
 	byAge      [2]map[uint64]*Record
-	current    int // memory of byAge[0]
+	usage      [2]usage // of byAge
+	changes    uint64
 }
+
+// usage is the memory of a generation.
+type usage struct {
+	total int
+	large int // the replies of large records
+}
+
+func (u *usage) add(r *Record)    { u.total, u.large = u.total+r.memory(), u.large+r.large() }
+func (u *usage) remove(r *Record) { u.total, u.large = u.total-r.memory(), u.large-r.large() }
+
+// Memory is the size of all records, in bytes.
+func (s *Set) Memory() int { return s.usage[0].total + s.usage[1].total }
 
 // Len is the number of records.
 func (s *Set) Len() int { return len(s.byAge[0]) + len(s.byAge[1]) }
@@ -93,11 +129,11 @@ func (s *Set) Generation() uint64 { return s.generation }
 func (s *Set) Retains(generation uint64) bool { return generation+1 >= s.generation }
 
 // Full reports whether the next generation must begin before the next change.
-func (s *Set) Full() bool { return s.current >= MaxGeneration }
+func (s *Set) Full() bool { return s.usage[0].total-s.usage[0].large >= MaxGeneration }
 
 // Age begins the next generation, and drops the records of the previous one.
 func (s *Set) Age() {
-	*s = Set{generation: s.generation + 1, byAge: [2]map[uint64]*Record{1: s.byAge[0]}}
+	*s = Set{generation: s.generation + 1, byAge: [2]map[uint64]*Record{1: s.byAge[0]}, usage: [2]usage{1: s.usage[0]}, changes: s.changes}
 }
 
 // Reset empties the Set and sets its generation.
@@ -126,14 +162,28 @@ func (s *Set) Apply(c Change) bool {
 		keep, replies = keep&1, nil
 	}
 	r := s.renew(id)
-	s.current -= r.memory()
+	s.usage[0].remove(r)
 	r.In, r.Out = r.In+in, r.Out+out
 	r.Replies = extend(r.Replies, int(min(keep>>1, uint64(len(r.Replies)))), replies)
 	if keep&1 == 0 {
 		r.Session = slices.Clone(c.Session)
 	}
-	s.current += r.memory()
+	s.usage[0].add(r)
+	s.changes++
+	r.changed = s.changes
 	return true
+}
+
+// free drops the replies of a record that exists, and returns the change for the log.
+func (s *Set) free(id uint64) Change {
+	const keepSession = 1
+	c := Change{Update: appendHead(nil, id, 0, 0, keepSession)}
+	s.Apply(c)
+	if broken.Is(broken.OffsetsFreed) {
+		s.usage[0].remove(s.byAge[0][id])
+		delete(s.byAge[0], id)
+	}
+	return c
 }
 
 // renew returns a connection's record, which it creates in or moves to the current generation.
@@ -144,6 +194,8 @@ func (s *Set) renew(id uint64) *Record {
 	}
 	if r = s.byAge[1][id]; r == nil {
 		r = new(Record)
+	} else {
+		s.usage[1].remove(r)
 	}
 	delete(s.byAge[1], id)
 	s.put(0, id, r)
@@ -154,9 +206,8 @@ func (s *Set) put(age, id uint64, r *Record) {
 	if s.byAge[age] == nil {
 		s.byAge[age] = map[uint64]*Record{}
 	}
-	if s.byAge[age][id] = r; age == 0 {
-		s.current += r.memory()
-	}
+	s.byAge[age][id] = r
+	s.usage[age].add(r)
 }
 
 // extend returns the last keep bytes of b, followed by more. It reuses b unless most of that would be unused.

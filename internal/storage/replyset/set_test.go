@@ -65,7 +65,7 @@ func TestRecordEqualsOutput(t *testing.T) {
 				j.SessionChanged()
 				j.SetSession(session)
 			case 3:
-				if primary.current > 0 || limits {
+				if primary.usage[0].total > 0 || limits {
 					primary.Age()
 					replica.Age()
 				}
@@ -80,14 +80,14 @@ func TestRecordEqualsOutput(t *testing.T) {
 				j.Read(step, reply)
 				continue
 			}
-			if !replica.Apply(j.Write(&primary, step, reply, nil)) || encoded(&replica) != encoded(&primary) || replica.current != primary.current {
+			if !replica.Apply(j.Write(&primary, step, reply, nil)) || encoded(&replica) != encoded(&primary) || replica.usage != primary.usage {
 				t.Fatalf("seed %d, step %d: the replica differs", seed, step)
 			}
 			got, _ := replica.Get(0)
 			switch {
 			case got.In != step || !bytes.Equal(got.Replies, output[got.From():]):
 				t.Fatalf("seed %d, step %d: wrong replies", seed, step)
-			case !limits && got.From() != uint64(acked), len(got.Replies) > MaxRecord, replica.current != got.memory():
+			case !limits && got.From() != uint64(acked), len(got.Replies) > MaxRecord, replica.Memory() != got.memory():
 				t.Fatalf("seed %d, step %d: replies %d to %d with %d acknowledged", seed, step, got.From(), got.Out, acked)
 			case acked <= changedAt && !bytes.Equal(got.Session, session), acked > changedAt && len(got.Session) > 0:
 				t.Fatalf("seed %d, step %d: session %q, want %q until acknowledged", seed, step, got.Session, session)

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"net"
+	"strings"
 	"testing"
 	"time"
 
@@ -26,6 +27,7 @@ type resumeScenario struct {
 func resumeScenarios() map[broken.Variant]resumeScenario {
 	all := map[broken.Variant]resumeScenario{broken.RecoveryIgnored: {"recovered", lostLogHead}}
 	maps.Copy(all, dataScenarios)
+	all[broken.ExpiryIgnored] = resumeScenario{"expired", expiredRecord}
 	all[broken.CacheKept] = resumeScenario{"", lostInvalidation}
 	all[broken.PushConfirmsMulti] = resumeScenario{"reply_changed", invalidationInTransaction}
 	all[broken.ReleaseUncounted] = resumeScenario{"unlogged", releasedMessage}
@@ -89,6 +91,23 @@ func lostLogHead(f *forwarding) error {
 	c.Send("INCR n")
 	if reply, _ := c.R.ReadString('\n'); reply != "" {
 		return fmt.Errorf("%w: increment %d returned %q", resumption.ErrViolated, writes+1, reply)
+	}
+	return nil
+}
+
+// expiredRecord has a client that reads nothing for two generations of records. The reply to its write, and all later
+// tokens, are stuck behind the replies to its reads.
+func expiredRecord(f *forwarding) error {
+	const reads = 20
+	f.mustDo(f.primary, "SET", "k", strings.Repeat("v", 100_000))
+	c := f.connect("PING")
+	c.Send(strings.Repeat("GET k\r\n", reads) + "INCR n")
+	time.Sleep(3 * time.Minute)
+	f.crashFor(f.other, f.via)
+	if replies, _ := c.R.ReadString(':'); strings.HasSuffix(replies, ":") {
+		if reply, _ := c.R.ReadString('\r'); reply != "1\r" {
+			return fmt.Errorf("%w: the only increment returned %q", resumption.ErrViolated, reply)
+		}
 	}
 	return nil
 }

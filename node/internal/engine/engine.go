@@ -45,6 +45,8 @@ type Config struct {
 	// Cluster is the source of the view in cluster mode, see Router.ViewChanged; nil: the node is standalone.
 	Cluster cluster.Source
 	Shard   int // the number of the node's shard
+	// StoredReplyBudget replaces replyset.DefaultBudget, unless it is 0.
+	StoredReplyBudget int
 	// Host is what the engine is part of, for handlers of commands that are not of this package.
 	Host any
 }
@@ -205,7 +207,7 @@ func New(cfg Config) *Engine {
 	e.initSearch()
 	e.Broker, e.Notifier = newBroker(e)
 	e.Tracker = newTracker(e)
-	e.Resumables = newResumables(e)
+	e.Resumables = newResumables(e, cfg.StoredReplyBudget)
 	e.Resumables.beginTerm()
 	e.adopt(cfg.Keyspace, wal.Position{})
 	return e

@@ -20,6 +20,8 @@ type Confirmation struct {
 	In    uint64        // 0 after a command: there is no confirmation
 	Token []byte        // nil: the last one stays in force
 	Pin   resume.Reason // in place of a token: the connection is not resumable for now
+	// Ask makes the relay acknowledge the replies at once, instead of with its next request.
+	Ask bool
 }
 
 // Link is a connection's link to its relay. The engine calls it with its lock held, and no method may wait.
@@ -52,6 +54,9 @@ type Resumable struct {
 	tied    bool          // the session that follows them cannot be restored
 
 	tracking *tracking.Options // of a resumed session, until Start
+
+	receipt *replyset.Receipt
+	holds   bool // its record may be large
 
 	request  request
 	verified uint64 // the version of the data that the journal's references are right for
@@ -209,6 +214,11 @@ func (r *Resumable) record(in uint64, reply []byte) {
 	r.verifyReferences() // for a read that has deleted expired keys
 	size := e.unit.Size()
 	e.Resumables.log(e.term, e.ks.Replies(), &r.journal, in, reply)
+	if r.holds || r.journal.Unacked() > replyset.SmallReplies {
+		r.holds = e.Resumables.holders.Wrote(e.ks.Replies(), r.journal.ID, r.receipt)
+		r.request.confirmation.Ask = r.holds
+	}
+	e.Resumables.holders.Trim(e.ks.Replies(), e.Resumables.logChange)
 	e.Health.RecordBytes.Add(uint64(e.unit.Size() - size))
 }
 
@@ -258,6 +268,9 @@ func (r *Resumable) Handed(in uint64) {
 	defer r.mu.Unlock()
 	r.handed = in
 }
+
+// Acked notes that the relay will not resume from before a reply offset. The engine's lock is not needed.
+func (r *Resumable) Acked(out uint64) { r.receipt.Ack(out) }
 
 // MayMove reports whether all requests that may have run on an earlier link are finished. A planned move would
 // forget which those are. The engine's lock is not needed.

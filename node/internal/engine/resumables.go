@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"cmp"
 	"crypto/rand"
 	"encoding/binary"
 	"encoding/json"
@@ -49,25 +50,28 @@ type resumeEnv struct {
 	executed     func() uint64
 	records      func() *replyset.Set
 	slowScript   func() bool
-	mayLog       func() bool
+	mayLog       func() bool // also while writes are throttled
 	logState     func(effect string, args ...string)
 	internalUnit func(wal.Cause, func() error) (uint64, error)
 }
 
-func newResumables(e *Engine) Resumables {
-	return Resumables{env: resumeEnv{
+func newResumables(e *Engine, budget int) Resumables {
+	return Resumables{holders: replyset.NewHolders(cmp.Or(budget, replyset.DefaultBudget)), env: resumeEnv{
 		lock: &e.lock, betweenScripts: e, key: e.LoginKey, unit: &e.unit,
 		role: e.Role, executed: e.Executed, logState: e.logState, internalUnit: e.internalUnit,
 		term:       func() *term { return e.term },
 		records:    func() *replyset.Set { return e.ks.Replies() },
 		slowScript: func() bool { return e.scripts.slow != nil },
-		mayLog:     func() bool { return mayLogRecords(e) },
+		mayLog:     func() bool { return mayChangeRecords(e) },
 	}}
 }
 
 // mayLogRecords reports whether a unit that was not admitted as a write may change records.
-func mayLogRecords(e *Engine) bool {
-	return e.term.active() && e.Frozen() == nil && e.mode() == command.Primary && !e.term.Full()
+func mayLogRecords(e *Engine) bool { return mayChangeRecords(e) && !e.term.Full() }
+
+// mayChangeRecords is mayLogRecords for a change that is not throttled.
+func mayChangeRecords(e *Engine) bool {
+	return e.term.active() && e.Frozen() == nil && e.mode() == command.Primary
 }
 
 // Resumables are the resumable connections of the current term, and the writer of their records. The engine's lock
@@ -78,6 +82,7 @@ type Resumables struct {
 	dropped map[uint64]time.Time // when their link broke
 	closed  map[uint64]time.Time // when this node closed them on purpose
 	began   time.Time            // the current generation, or the term if that is later
+	holders *replyset.Holders
 
 	scratch  []byte
 	values   command.Values
@@ -87,6 +92,7 @@ type Resumables struct {
 func (rs *Resumables) beginTerm() {
 	rs.linked, rs.dropped, rs.began = map[uint64]*Resumable{}, map[uint64]time.Time{}, time.Now()
 	rs.closed = map[uint64]time.Time{}
+	rs.holders.Inherit(rs.env.records())
 }
 
 // Attach sets r up for a session, before its first command. carrier is as for Session.Leave. Start must follow, after
@@ -97,6 +103,7 @@ func (rs *Resumables) Attach(r *Resumable, s *Session, l Link, carrier string) {
 	rs.env.lock.Lock()
 	defer rs.env.lock.Unlock()
 	*r = Resumable{s: s, link: l, carrier: carrier, term: rs.env.term(), journal: replyset.Journal{ID: binary.BigEndian.Uint64(id[:])}}
+	r.receipt = rs.holders.NewReceipt()
 	s.resumable = r
 }
 
@@ -147,6 +154,8 @@ func (rs *Resumables) Resume(r *Resumable, req resume.Request) (json.RawMessage,
 	defer r.mu.Unlock()
 	r.journal = replyset.Journal{ID: t.ID, In: plan.In, Out: plan.Out}
 	r.resumed, r.doubt, r.s.wrote = true, req.Sent, rs.env.executed()
+	r.Acked(req.At.Out)
+	r.holds = rs.holders.Follow(t.ID, r.receipt)
 	rs.linked[t.ID] = r
 	return t.Session, nil
 }
@@ -195,7 +204,7 @@ func (rs *Resumables) Start(r *Resumable) (in uint64, _ error) {
 	defer r.mu.Unlock()
 	r.term, r.view, r.handed = rs.env.term(), viewOf(r.s), r.journal.In
 	c := r.issue()
-	c.In = r.handed
+	c.In, c.Ask = r.handed, r.holds && len(r.replay) > 0
 	// Only a resumed session has written. Its record may not be committed yet.
 	_, generation := rs.env.term().tail()
 	r.link.Confirm(c, take(&r.replay), r.s.wrote, generation)
@@ -238,12 +247,13 @@ func (rs *Resumables) log(t *term, records *replyset.Set, j *replyset.Journal, i
 	}
 	c := j.Write(records, in, reply, rs.scratch[:0])
 	rs.scratch = c.Update
-	command.LogReplies(rs.env.unit, c)
+	rs.logChange(c)
 }
 
 func (rs *Resumables) age() {
 	rs.began = time.Now()
 	rs.env.records().Age()
+	rs.holders.Prune(rs.env.records())
 	rs.env.logState(command.EffectAgeReplies)
 }
 
@@ -265,7 +275,7 @@ func (rs *Resumables) Maintain(now time.Time) {
 func (rs *Resumables) expire(now time.Time) (stale []*Resumable) {
 	rs.env.lock.Lock()
 	defer rs.env.lock.Unlock()
-	if !rs.env.slowScript() && rs.env.records().Len() > 0 && now.Sub(rs.began) >= generationTime && rs.env.mayLog() {
+	if !rs.env.slowScript() && rs.env.records().Len() > 0 && now.Sub(rs.began) >= generationTime && rs.env.mayLog() && !rs.env.term().Full() {
 		_, _ = rs.env.internalUnit(wal.ByExpiry, func() error { // its only error is the term's end, which the node is told, too
 			rs.age()
 			return nil

@@ -3,19 +3,25 @@ package server
 import (
 	"cmp"
 	"errors"
+	"math"
 	"os"
 	"sync/atomic"
 	"time"
 
-	"github.com/redoubtdb/redoubt/internal/base/backoff"
 	"github.com/redoubtdb/redoubt/node/internal/engine"
 	"github.com/redoubtdb/redoubt/node/internal/forward/channel"
 	"github.com/redoubtdb/redoubt/node/internal/forward/resume"
 	"github.com/redoubtdb/redoubt/node/internal/netio/poller"
 )
 
-// maintainEvery is the period of engine.Resumables.Maintain.
-const maintainEvery = 2 * time.Second
+const (
+	// maintainEvery is the period of engine.Resumables.Maintain.
+	maintainEvery = 2 * time.Second
+	// reclaimPause lets acknowledgements gather between two calls of engine.Resumables.Reclaim.
+	reclaimPause = time.Millisecond
+	// reclaimAgain is the period of those calls while the budget is full and no acknowledgement arrives.
+	reclaimAgain = 100 * time.Millisecond
+)
 
 var errLinkBroken = errors.New("node: the link to the client's relay is broken")
 
@@ -73,8 +79,25 @@ func (c *conn) serveResumable(p channel.Passed) error {
 }
 
 func (s *Server) maintainLinks() {
-	for backoff.Sleep(s.ctx, maintainEvery) == nil {
-		s.engine.Resumables.Maintain(time.Now())
+	all := &s.engine.Resumables
+	maintain := time.NewTicker(maintainEvery)
+	defer maintain.Stop()
+	var again <-chan time.Time
+	for {
+		select {
+		case <-maintain.C:
+			all.Maintain(time.Now())
+		case <-all.ReclaimDue():
+			time.Sleep(reclaimPause)
+		case <-again:
+		case <-s.ctx.Done():
+			return
+		}
+
+		again = nil
+		if all.Reclaim(time.Now()) {
+			again = time.After(reclaimAgain)
+		}
 	}
 }
 
@@ -82,11 +105,13 @@ func (s *Server) maintainLinks() {
 func (l *link) decode(b []byte, readErr error) (int, error) {
 	n, err := l.frames.Decode(b)
 	l.received += uint64(n)
+	l.resumable.Acked(l.frames.Acked())
 	switch {
 	case err != nil:
 		return 0, errors.Join(err, engine.Refusal(resume.Protocol))
 	case l.frames.Finished():
 		l.finished.Store(true)
+		l.resumable.Acked(math.MaxUint64)
 	case readErr != nil && readErr != poller.ErrNothing && !errors.Is(readErr, os.ErrDeadlineExceeded):
 		l.c.out.end(errLinkBroken)
 		return n, errLinkBroken
@@ -109,7 +134,11 @@ func (l *link) Confirm(c engine.Confirmation, replies []byte, seq, generation ui
 }
 
 func appendConfirmed(b []byte, c engine.Confirmation, replies []byte) []byte {
-	return channel.AppendConfirm(appendTokenOrPin(b, c), c.In, replies)
+	b = channel.AppendConfirm(appendTokenOrPin(b, c), c.In, replies)
+	if c.Ask {
+		b = channel.AppendConfirm(b, c.In, nil)
+	}
+	return b
 }
 
 func appendTokenOrPin(b []byte, c engine.Confirmation) []byte {
@@ -147,9 +176,11 @@ func (b *batch) confirm(c engine.Confirmation) {
 	}
 	mark := len(b.marks) - 1
 	if n := len(b.confirmations) - 1; n >= 0 && b.confirmations[n].mark == mark {
-		if last := b.confirmations[n]; c.Token == nil && c.Pin == "" {
+		last := b.confirmations[n]
+		if c.Token == nil && c.Pin == "" {
 			c.Token, c.Pin = last.Token, last.Pin
 		}
+		c.Ask = c.Ask || last.Ask
 		b.confirmations = b.confirmations[:n]
 	}
 	b.confirmations = append(b.confirmations, confirmation{c, mark, len(b.w.B)})
@@ -162,6 +193,9 @@ func (b *batch) frame() (confirmed uint64) {
 		if len(left) > 0 && left[0].mark == i {
 			f.Inserted = appendTokenOrPin(f.Inserted, left[0].Confirmation)
 			f.Confirm(left[0].In, left[0].end)
+			if left[0].Ask {
+				f.Confirm(left[0].In, left[0].end) // this one has no replies
+			}
 			confirmed, left = left[0].In, left[1:]
 		}
 		if len(left) == 0 { // otherwise the first replies of a transaction leave with its last, and are confirmed at once

@@ -124,6 +124,7 @@ type handRelay struct {
 	unconfirmed string
 	delivered   string // and not yet expected
 	pin, end    resume.Reason
+	asked       bool // for an acknowledgement
 }
 
 func linkTo(s *served) *handRelay {
@@ -187,6 +188,10 @@ func (r *handRelay) receive() {
 		case channel.Pin:
 			r.pin = f.Reason()
 		case channel.Confirm:
+			if r.request.At.In == f.In && len(f.Content) == 0 && r.nextToken == nil && r.pin == "" {
+				r.asked = true
+				return
+			}
 			replies := r.unconfirmed + string(f.Content)
 			r.request.At = resume.Offsets{In: f.In, Out: r.request.At.Out + uint64(len(replies))}
 			if r.delivered, r.unconfirmed = r.delivered+replies, ""; r.nextToken != nil {

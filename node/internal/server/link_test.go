@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/internal/storage/level"
-	"github.com/redoubtdb/redoubt/internal/storage/replyset"
 	"github.com/redoubtdb/redoubt/node/internal/engine/enginetest"
 	"github.com/redoubtdb/redoubt/node/internal/forward/resume"
 )
@@ -273,21 +272,6 @@ func TestReplyIsNotLoggedWithoutRoom(t *testing.T) {
 	r.lose("GETDEL k")
 	r.resumeAt(s.crash())
 	r.want(r.replies(), "closed: too_large")
-}
-
-func TestRecordsAreBoundedInTotal(t *testing.T) {
-	s := leadLinks(t)
-	const size, most = replyset.MaxReply - 100, 2 * (replyset.MaxGeneration/replyset.MaxReply + 1)
-	talk(t, s).Ask(fmt.Sprintf("SETRANGE k %d x", size))
-	for i := range most + 1 {
-		linkTo(s).send(fmt.Sprintf("GETEX k EX %d", 1000+i))
-	}
-	s.logged(most + 2)
-	s.engine.Lock()
-	defer s.engine.Unlock()
-	if n := s.engine.Keyspace().Replies().Len(); n > most {
-		t.Errorf("%d records of %d bytes", n, size)
-	}
 }
 
 // After a stall of the primary's machine, a link notices the end of the lease before the node steps down.

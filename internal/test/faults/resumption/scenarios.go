@@ -32,7 +32,7 @@ func All() []Scenario {
 	return []Scenario{
 		{"lost-reply", "a relay's link breaks before a write's reply arrives", broken.UnloggedReply, "", lostReply},
 		{"half-open-link", "the link of a blocked client breaks, and only the relay notices", broken.UnfencedLink, "", halfOpenLink},
-		{"expired-reply", "a link breaks after other clients' large replies have displaced a stored one", broken.ExpiryIgnored, "expired", expiredReply},
+		{"displaced-reply", "a link breaks after other clients' large replies have displaced a stored one", broken.OffsetsFreed, "too_large", displacedReply},
 		{"unstored-reply", "a link breaks after a write that follows a read too large to store", broken.ReplyGapIgnored, "too_large", unstoredReply},
 		{"half-reply", "a link breaks in the middle of a value, which then changes", broken.ReplyUncompared, "reply_changed", halfReply},
 		{"abandoned-request", "a link loses a request whose client has given up", broken.HangUpIgnored, "", abandonedRequest},
@@ -48,31 +48,41 @@ func lostReply(s *scene) {
 	s.expectValue("1")
 }
 
-// expiredReply fills two generations of records, because a silent link does not last until they expire by age.
-func expiredReply(s *scene) {
+// displacedReply exceeds the limit on stored replies. The other clients block in advance, because a relay withholds
+// requests from a silent link.
+func displacedReply(s *scene) {
 	const (
 		size  = replyset.MaxReply - 100
 		write = "redis.call('INCR', KEYS[1]) return string.rep('a', ARGV[1])"
-		pace  = 100 * time.Millisecond // a reply is not stored while the log head is full
+		pace  = 50 * time.Millisecond // a reply is not stored while the log head is full
 	)
-	others := make([]conn, 2*replyset.MaxGeneration/size+8)
+	large, queue := strings.Repeat("a", size), s.key+":others"
+	others := make([]conn, replyset.MaxMemory/size+2)
 	for i := range others {
 		if others[i], s.err = connect(s.ctx, s.DialRelay); s.err != nil {
 			return
 		}
 		defer others[i].Close()
-	}
-	s.HoldReplies()
-	s.send("INCR", s.key)
-	for _, c := range others {
-		if s.pause(pace); s.err == nil {
-			s.err = c.send("EVAL", write, "1", s.key+":others", strconv.Itoa(size))
+		if s.err = others[i].send("BLPOP", queue, "0"); s.err != nil {
+			return
 		}
+	}
+	s.pause(settle)
+	s.HoldReplies()
+	s.send("EVAL", write, "1", s.key, strconv.Itoa(size))
+	for range others {
+		s.pause(pace)
+		s.direct("RPUSH", queue, large)
+	}
+	for s.err == nil && s.direct("LLEN", queue) != "0" { // the pops wait for the budget
+		s.pause(pace)
+	}
+	for _, c := range others { // some have lost their replies too
 		c.Close()
 	}
 	s.pause(settle)
 	s.Break()
-	s.expectUnlessClosed("1")
+	s.expectUnlessClosed(large)
 	s.expectValue("1")
 }
 

@@ -15,6 +15,9 @@ import (
 
 // A resumable link (package resume) has frames in both directions, with the same head as on other links. Offsets are
 // 8 bytes, big-endian. A planned move ends with End after Rest.
+//
+// A Confirm that directly repeats the last one, without replies, asks for an acknowledgement: a request frame without
+// bytes of the client. Older versions accept both frames, and refuse any new kind. An older relay does not answer.
 
 // The kinds of frames that only a resumable link has.
 const (
@@ -80,6 +83,9 @@ func AppendRequests(dst []byte, acked uint64, b []byte) []byte {
 	}
 	return dst
 }
+
+// AppendAck appends the reply offset of the last confirmation.
+func AppendAck(dst []byte, acked uint64) []byte { return appendWithOffset(dst, request, acked, nil) }
 
 // AppendFinish appends the end of the client's input.
 func AppendFinish(dst []byte) []byte { return appendHead(dst, finish, 0) }

@@ -80,6 +80,7 @@ func (s *resumable) handleAll(l *leg, replies, b []byte) (_, rest []byte) {
 		}
 		var fresh []byte
 		fresh, l.closing = s.handle(l, f)
+		l.lastKind = f.Kind
 		replies, b = append(replies, fresh...), b[n:]
 	}
 	return replies, b
@@ -115,7 +116,33 @@ func (s *resumable) confirm(l *leg, f channel.Frame) ([]byte, resume.Reason) {
 		s.waiting = time.Now()
 	}
 	if why == "" && !s.ledger.Open() {
-		why = s.begin(l)
+		return fresh, s.begin(l)
+	}
+	if why == "" && !advances && len(f.Content) == 0 && l.lastKind == channel.Confirm {
+		s.acknowledge(l)
 	}
 	return fresh, why
+}
+
+// acknowledge tells the node that it may free the replies that it stores. An idle client sends no request that would
+// say so. s.mu is held.
+func (s *resumable) acknowledge(l *leg) {
+	if l.acking {
+		return
+	}
+	l.acking = true
+	l.acks.Go(func() {
+		for out, due := s.nextAck(l); due; out, due = s.nextAck(l) {
+			_ = l.out.write(channel.AppendAck(nil, out)) // the link's reader notices an error too
+		}
+	})
+}
+
+func (s *resumable) nextAck(l *leg) (out uint64, due bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	out = s.ledger.Confirmed().Out
+	l.acking = out > l.acked
+	l.acked = out
+	return out, l.acking
 }

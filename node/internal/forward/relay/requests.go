@@ -44,12 +44,12 @@ func (s *resumable) readRequests() {
 	var unwritten []byte
 	sink := func(b []byte) bool {
 		l, unwritten = s.send(b)
-		return len(unwritten) == 0
+		return l == nil
 	}
 	flush := func() {
-		if len(unwritten) > 0 {
+		if l != nil {
 			<-l.resent
-			_, _ = l.port.Write(unwritten)
+			_ = l.out.write(unwritten)
 			iobuf.Put(unwritten)
 		}
 		l, unwritten = nil, nil
@@ -68,7 +68,8 @@ func (s *resumable) readRequests() {
 	s.finish()
 }
 
-// send records requests, and writes them to the open link as far as that does not block.
+// send records requests, and writes them to the open link as far as that does not block. If it returns a link, the
+// caller must write unwritten to that, even if it is empty.
 func (s *resumable) send(b []byte) (l *leg, unwritten []byte) {
 	s.v.says()
 	s.mu.Lock()
@@ -93,7 +94,11 @@ func (s *resumable) send(b []byte) (l *leg, unwritten []byte) {
 	if !l.flushed() {
 		return l, iobuf.Append(nil, *frames)
 	}
-	return l, l.port.offer(*frames)
+	unwritten, done := l.out.offer(*frames)
+	if done {
+		return nil, nil
+	}
+	return l, unwritten
 }
 
 // finish handles the end of the client's input. Only a link that is open may still answer it.
@@ -108,7 +113,7 @@ func (s *resumable) finish() {
 		return
 	}
 	<-l.resent
-	if _, err := l.port.Write(channel.AppendFinish(nil)); err == nil {
+	if l.out.end(channel.AppendFinish(nil)) == nil {
 		_ = l.up.CloseWrite()
 	}
 }

@@ -39,16 +39,21 @@ type resumable struct {
 // leg is one link of a resumable connection.
 type leg struct {
 	dialed
-	port    port
-	resumes bool          // it is not the first
-	resent  chan struct{} // closed when the backlog is written; nil: the link was never open
-	partial []byte        // input that is not handled yet
-	closing resume.Reason // the connection must be closed
+	port     port
+	out      linkWriter
+	resumes  bool          // it is not the first
+	resent   chan struct{} // closed when the backlog is written; nil: the link was never open
+	partial  []byte        // input that is not handled yet
+	closing  resume.Reason // the connection must be closed
+	lastKind channel.Kind  // of the last frame
+	acks     sync.WaitGroup
 
 	// The connection's lock guards these, and also resent while requests are withheld.
 	withheld   []byte
 	quiet      context.Context // the quiet period in which they are
 	overflowed context.Context // one in which there were too many
+	acked      uint64          // the offset of the last acknowledgement that the node has asked for
+	acking     bool            // a goroutine writes those
 
 	// Of a planned move.
 	state, rest []byte
@@ -120,6 +125,7 @@ func (s *resumable) confirmed() uint64 {
 func (s *resumable) serve(l *leg) {
 	defer s.r.leave(l.to)
 	l.port = newPort(s.poller, l.up)
+	l.out.port = l.port
 	defer context.AfterFunc(l.to.ctx, func() { l.up.Close() })()
 	defer context.AfterFunc(s.ctx, func() { l.up.Close() })()
 	err := s.readReplies(l)
@@ -128,6 +134,7 @@ func (s *resumable) serve(l *leg) {
 	s.mu.Unlock()
 	s.v.up.Store(nil)
 	l.up.Close()
+	l.acks.Wait()
 	if l.resent != nil {
 		<-l.resent
 	}
@@ -224,5 +231,6 @@ func (s *resumable) stopSending(l *leg) error {
 	}
 	s.release()
 	<-l.resent
+	_ = l.out.end(nil)
 	return l.up.CloseWrite() // it fails if any write has
 }

@@ -194,6 +194,28 @@ func TestResumptionThroughRepeatedCrashes(t *testing.T) {
 	})
 }
 
+func TestIdleConnectionAcknowledgesWhenAsked(t *testing.T) {
+	eachResumable(t, func(t *testing.T, s *scripted, l *primaryLink) {
+		send(t, l, confirm(1, ""))
+		for buf := make([]byte, 64); l.requests.Acked() != 1; {
+			if n, err := l.Read(buf); n > 0 || err != nil {
+				t.Fatalf("the node got %q, %v", buf[:n], err)
+			}
+		}
+	})
+}
+
+func TestAcknowledgementsSplitNoRequest(t *testing.T) {
+	eachResumable(t, func(t *testing.T, s *scripted, l *primaryLink) {
+		defer fill(t, s.client, flood())()
+		for part := range slices.Chunk(flood(), 100_000) {
+			send(t, l, confirm(1, "p")+confirm(1, ""))
+			receive(t, s.client, "p")
+			receive(t, l, string(part))
+		}
+	})
+}
+
 func TestFramesArriveInPiecesOfAnySize(t *testing.T) {
 	iobuf.Poison()
 	frames := unconfirmed("one ") + token("t") + unconfirmed("two ") + unconfirmed("three")

@@ -54,7 +54,7 @@ func (s *resumable) releaseLocked() {
 }
 
 // sendBacklog writes requests in a goroutine, because the node may send replies before it has read them all. No other
-// write may be in progress. s.mu is held.
+// requests may be in the middle of their write. s.mu is held.
 func (s *resumable) sendBacklog(l *leg, backlog []byte) {
 	frames, done := channel.AppendRequests(nil, s.ledger.Confirmed().Out, backlog), make(chan struct{})
 	if l.resent = done; len(frames) == 0 {
@@ -63,7 +63,7 @@ func (s *resumable) sendBacklog(l *leg, backlog []byte) {
 	}
 	go func() {
 		defer close(done)
-		_, _ = l.port.Write(frames) // the link's reader notices an error too
+		_ = l.out.write(frames) // the link's reader notices an error too
 	}()
 }
 

@@ -17,6 +17,7 @@ func TestBrokenVariantsAreFound(t *testing.T) {
 		broken.ReplyGapIgnored: fullRecord,
 		broken.ReplyUncompared: halfReplies,
 		broken.HangUpIgnored:   hangUp,
+		broken.OffsetsFreed:    freed,
 
 		broken.CacheKept:         caching,
 		broken.PushConfirmsMulti: cachingMulti,

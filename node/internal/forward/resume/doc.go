@@ -13,6 +13,8 @@
 //     connection's old link, if it has one. It has the whole log, so requests after the record have changed nothing.
 //     It returns the stored replies (Decide), and the relay sends the remaining requests again.
 //
+// The primary asks the relay to acknowledge a large stored reply at once, and then frees it (package replyset).
+//
 // Replies can reach the client before their confirmation: the start of a large one, or those of an open transaction.
 // The relay keeps these too. After a resumption it receives them again, and compares them instead of delivering them.
 //

@@ -13,6 +13,7 @@ var (
 	expiry      = scenario{name: "records expire", commands: "II", budget: budget{crashes: 1, breaks: 1, expiries: 1, refreshes: 1}, closes: []Reason{Expired}}
 	recovery    = scenario{name: "a recovery", commands: "II", budget: budget{crashes: 1, recoveries: 1}, closes: []Reason{Recovered}}
 	fullRecord  = scenario{name: "a full record", commands: "GII", budget: budget{crashes: 2}, capped: true, closes: []Reason{TooLarge}}
+	freed       = scenario{name: "replies are freed", commands: "II", budget: budget{crashes: 1, breaks: 1, frees: 1}, closes: []Reason{TooLarge}}
 	halfReplies = scenario{name: "half a reply that changes", commands: "GI", budget: budget{crashes: 2, foreignWrites: 1}, split: true, closes: []Reason{ReplyChanged}}
 	hangUp      = scenario{name: "the client hangs up", commands: "II", budget: budget{crashes: 2, hangUps: 1}, closes: []Reason{ClientGone, Ended}}
 
@@ -32,7 +33,7 @@ func TestWatchMustKeepItsPosition(t *testing.T) {
 
 func TestInterleavings(t *testing.T) {
 	for _, sc := range []scenario{
-		crashes, brokenLinks, expiry, recovery, fullRecord, halfReplies, hangUp, caching, cachingMulti, messages, watching,
+		crashes, brokenLinks, expiry, recovery, fullRecord, freed, halfReplies, hangUp, caching, cachingMulti, messages, watching,
 		{name: "a cache and half a reply", commands: "GI", budget: budget{crashes: 2, foreignWrites: 1}, tracks: true, split: true, closes: []Reason{ReplyChanged}},
 		{name: "the client hangs up on a quiet link", commands: "II", budget: budget{crashes: 1, silences: 1, hangUps: 1}, closes: []Reason{ClientGone, Ended}},
 		{name: "another client writes", commands: "GIG", budget: budget{crashes: 2, foreignWrites: 1}},

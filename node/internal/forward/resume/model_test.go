@@ -18,7 +18,7 @@ import (
 const foreign = 10
 
 // budget is how often each fault may still happen.
-type budget struct{ crashes, breaks, expiries, recoveries, refreshes, overflows, hangUps, foreignWrites, silences, coldStarts int }
+type budget struct{ crashes, breaks, expiries, recoveries, refreshes, overflows, hangUps, foreignWrites, silences, coldStarts, frees int }
 
 type scenario struct {
 	name, commands string
@@ -293,6 +293,13 @@ func (w *world) faults(sc *scenario) []event {
 		{"expire", w.expiries > 0, func(w *world) {
 			w.expiries--
 			w.log = append(w.log, shard{value: w.tip().value, expiries: w.tip().expiries + 1})
+		}},
+		{"free the replies", w.frees > 0, func(w *world) {
+			w.frees--
+			s := w.tip()
+			s.record.From, s.replies = s.record.End.Out, ""
+			s.record.Found = s.record.Found && !broken.Is(broken.OffsetsFreed)
+			w.log = append(w.log, s)
 		}},
 		{"foreign write", w.foreignWrites > 0, func(w *world) {
 			w.foreignWrites--

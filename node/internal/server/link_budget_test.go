@@ -1,0 +1,105 @@
+package server
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/redoubtdb/redoubt/internal/storage/replyset"
+	"github.com/redoubtdb/redoubt/node/internal/forward/channel"
+)
+
+var largeJob = strings.Repeat("j", 2*replyset.SmallReplies)
+
+// acknowledge waits until the node asks for it.
+func (r *handRelay) acknowledge() {
+	r.t.Helper()
+	for !r.asked {
+		r.receive()
+	}
+	r.asked = false
+	_, err := r.nc.Write(channel.AppendAck(nil, r.request.At.Out))
+	noError(r.t, err)
+}
+
+// stored returns the number and the memory of the records.
+func (s *served) stored() (records, memory int) {
+	s.engine.Lock()
+	defer s.engine.Unlock()
+	set := s.engine.Keyspace().Replies()
+	return set.Len(), set.Memory()
+}
+
+func (s *served) awaitFreed() {
+	s.t.Helper()
+	s.awaitTrue("the stored replies to be freed", func() bool {
+		_, memory := s.stored()
+		return memory < len(largeJob)
+	})
+}
+
+func TestStoredRepliesAreFreed(t *testing.T) {
+	for when, cause := range map[string]func(*served, *handRelay){
+		"acknowledged": func(_ *served, r *handRelay) { r.acknowledge() },
+		"closed": func(_ *served, r *handRelay) {
+			_, err := r.nc.Write(channel.AppendFinish(nil))
+			noError(r.t, err)
+		},
+		"writes are throttled": func(s *served, r *handRelay) {
+			s.log.Filled.Store(true)
+			r.acknowledge()
+		},
+	} {
+		t.Run(when, func(t *testing.T) {
+			t.Parallel()
+			s := leadLinks(t)
+			r := linkTo(s)
+			r.ask("RPUSH q " + largeJob + ";LPOP q")
+			cause(s, r)
+			s.awaitFreed()
+			if records, memory := s.crash().stored(); records != 1 || memory >= len(largeJob) {
+				t.Errorf("the next primary has %d records of %d bytes, want only the offsets", records, memory)
+			}
+		})
+	}
+}
+
+func TestReplayedRepliesAreFreed(t *testing.T) {
+	t.Parallel()
+	s := leadLinks(t)
+	r := linkTo(s)
+	r.ask("RPUSH q " + largeJob)
+	want := r.lose("LPOP q")
+	s = s.crash()
+	r.resumeAt(s)
+	r.want(r.replies(), want)
+	r.acknowledge()
+	s.awaitFreed()
+}
+
+// Large replies once began new generations, which dropped every record and expired every token.
+func TestLargeRepliesDisplaceOnlyTheOldestLargeOnes(t *testing.T) {
+	t.Parallel()
+	const size = replyset.MaxReply - 100
+	s := leadLinks(t)
+	idle, small, oldest, newest := linkTo(s), linkTo(s), linkTo(s), linkTo(s)
+	talk(t, s).Ask(fmt.Sprintf("SETRANGE k %d x", size))
+	small.lose("INCR n")
+	oldest.lose("GETEX k EX 100")
+	for i := range replyset.MaxMemory/size + 1 {
+		linkTo(s).ask(fmt.Sprintf("GETEX k EX %d", 1000+i))
+	}
+	want := newest.lose("GETEX k EX 200")
+	if _, memory := s.stored(); memory > replyset.MaxMemory {
+		t.Errorf("the records take %d bytes", memory)
+	}
+
+	s = s.crash()
+	for _, r := range []*handRelay{idle, small, oldest, newest} {
+		r.resumeAt(s)
+	}
+	idle.want(idle.ask("PING"), "+PONG")
+	small.want(small.replies(), ":1")
+	oldest.want(oldest.replies(), "closed: too_large")
+	newest.want(newest.replies(), want)
+}
