@@ -29,6 +29,9 @@ type Stream struct {
 // Carrier returns the link's connection, which identifies the peer.
 func (s *Stream) Carrier() net.Conn { return s.state.link.nc }
 
+// Heard reports whether the peer's last heartbeat has arrived.
+func (s *Stream) Heard() bool { return s.state.link.silence.Load() <= 1 }
+
 // LineLength returns the length of the next line with its line feed, if that is short and has arrived, and otherwise 0.
 func (s *Stream) LineLength() int {
 	s.state.link.mu.Lock()

@@ -13,6 +13,23 @@
 // A forwarded connection starts with the client's real address and the intended epoch. The engine decides
 // whether to forward a command, and that decision is never inferred from a reply. An open transaction or a
 // blocked command is carried to the next primary as commands to run again.
+//
+// # Shared budgets
+//
+// No budget of the relay closes an established connection, or drops a byte of its requests or replies.
+//
+//   - Clients (Config.Most, Config.MostPending): a further client gets an error, and is closed.
+//   - Connections that look for the next primary (256): the others wait in turn.
+//   - Unconfirmed requests and replies (64 MiB beyond 16 KiB per connection; budget.go). From 32 MiB on, replies are kept
+//     as a hash. From 48 MiB on, a new large request waits in turn before its first byte is sent, and a pipeline is not
+//     read while the node owes it a confirmation (pause.go). A connection that may not wait, or has waited in vain for
+//     3 s, continues. Beyond 64 MiB, or 4 MiB of its own, it is not resumable until the node has caught up.
+//   - Requests that are withheld from a quiet link count toward the same budget, and are sent when they exceed it.
+//   - Receive windows of streams (64 MiB beyond 64 KiB per stream; package mux): a window does not grow, and its sender
+//     waits for credit.
+//   - A shared link's write queue (128 KiB, and 4 KiB per stream): a stream waits for the next write.
+//
+// Apart from those, a connection holds at most one read in each direction. Until that is written, its source is not read.
 package relay
 
 import (

@@ -29,7 +29,10 @@ func (s *resumable) readReplies(l *leg) error {
 			return err
 		}
 		if len(unwritten) > 0 {
-			if _, err := s.client.Write(unwritten); err != nil {
+			s.pacer.writes.Add(1)
+			_, err := s.client.Write(unwritten)
+			s.pacer.writes.Add(1)
+			if err != nil {
 				l.closing, l.moved = resume.Ended, false
 				return nil
 			}
@@ -64,7 +67,7 @@ func (s *resumable) receive(l *leg, b []byte) (replies []byte) {
 	}
 	replies, b = s.handleAll(l, replies, b)
 	l.partial = iobuf.Append(l.partial, b)
-	s.charged = s.r.cfg.Resumptions.charge(&s.ledger, s.charged)
+	s.r.cfg.Resumptions.charge(&s.ledger, &s.share)
 	return replies
 }
 
@@ -114,6 +117,9 @@ func (s *resumable) confirm(l *leg, f channel.Frame) ([]byte, resume.Reason) {
 	fresh, why := s.ledger.Confirm(f.In, f.Content)
 	if advances && s.ledger.Pending() {
 		s.waiting = time.Now()
+	}
+	if advances {
+		s.pacer.noteConfirmation()
 	}
 	if why == "" && !s.ledger.Open() {
 		return fresh, s.begin(l)

@@ -20,7 +20,7 @@ func (s *resumable) startReading() {
 		return
 	}
 	done := make(chan struct{})
-	s.reading = done
+	s.reading, s.pacer.interrupt = done, make(chan struct{})
 	go func() {
 		defer close(done)
 		s.readRequests()
@@ -32,27 +32,44 @@ func (s *resumable) stopReading() error {
 	if err := s.client.SetReadDeadline(longPast); err != nil {
 		return err
 	}
+	s.awaitReader()
+	return s.client.SetReadDeadline(time.Time{})
+}
+
+// awaitReader waits for that goroutine, whose reads must fail.
+func (s *resumable) awaitReader() {
+	close(s.pacer.interrupt)
 	<-s.reading
 	s.reading = nil
-	return s.client.SetReadDeadline(time.Time{})
 }
 
 // readRequests forwards the client's input until it ends, or until stopReading. It ignores write errors: the ledger
 // has the bytes, and the link's reader notices the failure.
 func (s *resumable) readRequests() {
 	var l *leg
-	var unwritten []byte
+	var unwritten, early []byte
+	var queued *claim
 	sink := func(b []byte) bool {
+		if queued = s.admit(b); queued != nil {
+			early = iobuf.Append(nil, b)
+			return false
+		}
 		l, unwritten = s.send(b)
-		return l == nil
+		return l == nil && !s.pacer.due
 	}
 	flush := func() {
+		if queued != nil {
+			s.awaitTurn(queued)
+			l, unwritten = s.send(early)
+			iobuf.Put(early)
+		}
 		if l != nil {
 			<-l.resent
 			_ = l.out.write(unwritten)
 			iobuf.Put(unwritten)
 		}
-		l, unwritten = nil, nil
+		l, unwritten, queued, early = nil, nil, nil, nil
+		s.awaitConfirmations()
 	}
 	for part := range slices.Chunk(s.c.Early, loopBuffer) {
 		sink(part)
@@ -82,7 +99,8 @@ func (s *resumable) send(b []byte) (l *leg, unwritten []byte) {
 	} else {
 		s.ledger.Request(b)
 	}
-	s.charged = s.r.cfg.Resumptions.charge(&s.ledger, s.charged)
+	s.r.cfg.Resumptions.charge(&s.ledger, &s.share)
+	s.pacer.due = s.mustPause()
 	acked := s.ledger.Confirmed().Out
 	s.mu.Unlock()
 	if l == nil {

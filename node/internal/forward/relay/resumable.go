@@ -28,11 +28,12 @@ type resumable struct {
 	ctx     context.Context // ends when the client leaves while no link is open
 	abandon context.CancelFunc
 	reading chan struct{} // closed when the second goroutine returns; nil: there is none
+	pacer   pacer
 
 	mu      sync.Mutex
 	ledger  resume.Ledger
-	open    *leg      // the link that takes requests; nil: there is none
-	charged int64     // see Resumptions.charge
+	open    *leg // the link that takes requests; nil: there is none
+	share   share
 	waiting time.Time // since when the first unconfirmed request has been the first
 }
 
@@ -70,7 +71,7 @@ func (r *Relay) carry(c *Client, v *conversation, first dialed) error {
 	s.client = newPort(s.poller, c.Conn)
 	c.Conn = s.client.Conn
 	defer context.AfterFunc(r.ctx, func() { s.client.Close() })()
-	defer func() { r.cfg.Resumptions.shared.Add(-s.charged) }()
+	defer r.cfg.Resumptions.release(&s.share)
 
 	why := s.run(first)
 	if why == "" {
@@ -79,7 +80,7 @@ func (r *Relay) carry(c *Client, v *conversation, first dialed) error {
 	r.countClose(why)
 	r.hangUp(c, v, func() {
 		if s.reading != nil {
-			<-s.reading
+			s.awaitReader()
 		}
 	})
 	return fmt.Errorf("%w: %s", errEnded, why)

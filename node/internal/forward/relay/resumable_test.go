@@ -60,13 +60,7 @@ func token(text string) string          { return string(channel.AppendToken(nil,
 func eachResumable(t *testing.T, test func(*testing.T, *scripted, *primaryLink)) {
 	for _, way := range []struct{ tls, loops bool }{{false, true}, {true, true}, {false, false}} {
 		t.Run(fmt.Sprintf("%+v", way), func(t *testing.T) {
-			s := script(t, way.tls, way.loops)
-			send(t, s.client, "a")
-			l := s.next()
-			send(t, l, token("first")+confirm(0, ""))
-			receive(t, l, "a")
-			send(t, l, confirm(1, "A"))
-			receive(t, s.client, "A")
+			s, l := answered(t, way.tls, way.loops)
 			test(t, s, l)
 			must(t, s.relay.Close())
 			if left := s.relay.cfg.Resumptions.shared.Load(); left != 0 {
@@ -74,6 +68,17 @@ func eachResumable(t *testing.T, test func(*testing.T, *scripted, *primaryLink))
 			}
 		})
 	}
+}
+
+func answered(t *testing.T, overTLS, loops bool) (*scripted, *primaryLink) {
+	s := script(t, overTLS, loops)
+	send(t, s.client, "a")
+	l := s.next()
+	send(t, l, token("first")+confirm(0, ""))
+	receive(t, l, "a")
+	send(t, l, confirm(1, "A"))
+	receive(t, s.client, "A")
+	return s, l
 }
 
 func script(t *testing.T, overTLS, loops bool) *scripted {
@@ -301,7 +306,7 @@ func TestConnectionsShareOneBudget(t *testing.T) {
 	for range 2 * sharedMemory / maxKept {
 		var l resume.Ledger
 		l.Request(flood()[:maxKept])
-		budget.charge(&l, 0)
+		budget.charge(&l, new(share))
 		total += l.Kept()
 	}
 	if total != sharedMemory {
@@ -310,7 +315,7 @@ func TestConnectionsShareOneBudget(t *testing.T) {
 	budget.shared.Store(sharedMemory)
 	var small resume.Ledger
 	small.Request(flood()[:ownMemory/2])
-	if budget.charge(&small, 0); small.Kept() == 0 {
+	if budget.charge(&small, new(share)); small.Kept() == 0 {
 		t.Error("large requests have displaced a small one")
 	}
 }

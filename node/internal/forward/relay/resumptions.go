@@ -1,27 +1,14 @@
 package relay
 
 import (
-	"sync/atomic"
-
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/redoubtdb/redoubt/node/internal/forward/resume"
 )
 
-// Limits of what is kept for resumption. A connection beyond one is forwarded as usual, but is not resumable until
-// the primary has caught up with it.
-const (
-	// maxKept is how many unconfirmed bytes one connection keeps.
-	maxKept = 4 << 20
-	// ownMemory is what each connection may use whatever the others do. The number of clients bounds its total.
-	ownMemory = 16 << 10
-	// sharedMemory is what all connections of a process may use beyond that.
-	sharedMemory = 64 << 20
-)
-
 // Resumptions is the memory budget and the metrics that the resumable connections of a process share.
 type Resumptions struct {
-	shared  atomic.Int64 // bytes of sharedMemory in use
+	budget
 	resumed prometheus.Counter
 	closed  *prometheus.CounterVec
 }
@@ -45,18 +32,4 @@ func NewResumptions(r prometheus.Registerer) *Resumptions {
 		}, func() float64 { return float64(s.shared.Load()) }))
 	}
 	return s
-}
-
-// charge applies the limits to a ledger that has changed. It takes and returns the ledger's share of the budget.
-func (s *Resumptions) charge(l *resume.Ledger, had int64) int64 {
-	needs := int64(max(0, l.Memory()-ownMemory))
-	if needs == 0 && had == 0 {
-		return 0
-	}
-	if total := s.shared.Add(needs - had); l.Kept() <= maxKept && (needs <= had || total <= sharedMemory) {
-		return needs
-	}
-	l.Forget(ownMemory)
-	s.shared.Add(-needs)
-	return 0
 }

@@ -1,7 +1,8 @@
 // Package resume decides how a forwarded connection continues after its link to the primary breaks, so that each
 // command is executed exactly once and gets its true reply. It does no I/O. Package channel has the frames.
 //
-// Both directions of a connection are byte streams, and the relay parses neither.
+// Both directions of a connection are byte streams, and the relay resumes them without parsing either. It reads the
+// lengths in a request only to decide whether a connection may wait for memory (RequestSize, Ledger.Owed).
 //
 //  1. The primary gives the relay a token. It is opaque to the relay, and holds the connection's identity, its session
 //     state and a point in the log, under a MAC. The primary replaces it when the state changes, and periodically.
@@ -16,7 +17,8 @@
 // The primary asks the relay to acknowledge a large stored reply at once, and then frees it (package replyset).
 //
 // Replies can reach the client before their confirmation: the start of a large one, or those of an open transaction.
-// The relay keeps these too. After a resumption it receives them again, and compares them instead of delivering them.
+// The relay keeps these too, or their hash.
+// After a resumption it receives them again, and compares them instead of delivering them.
 //
 // A command with an effect that is not logged, such as PUBLISH, closes its connection if it was sent on an earlier link.
 // So the relay withholds new requests while a link is quiet.

@@ -48,6 +48,21 @@ func (h *history) from(offset uint64) []byte {
 	return slices.Concat(h.blocks...)[h.dead+h.size-int(h.end-offset):]
 }
 
+// byteAt returns one of the bytes that the history has, counted from the first.
+func (h *history) byteAt(i int) byte { return h.blocks[(h.dead+i)/blockSize][(h.dead+i)%blockSize] }
+
+// parts yields the bytes that the history has.
+func (h *history) parts(yield func([]byte) bool) {
+	for i, b := range h.blocks {
+		if i == 0 {
+			b = b[h.dead:]
+		}
+		if !yield(b) {
+			return
+		}
+	}
+}
+
 // equal compares b with the stream at an offset. The history must have all of those bytes.
 func (h *history) equal(offset uint64, b []byte) bool {
 	for at := h.dead + h.size - int(h.end-offset); len(b) > 0; {

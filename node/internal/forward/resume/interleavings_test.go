@@ -39,6 +39,9 @@ func TestInterleavings(t *testing.T) {
 		{name: "another client writes", commands: "GIG", budget: budget{crashes: 2, foreignWrites: 1}},
 		{name: "a transaction", commands: "IQQI", budget: budget{crashes: 1, breaks: 1}, split: true},
 		{name: "unresolved references", commands: "GII", budget: budget{crashes: 1, coldStarts: 1}, closes: []Reason{TooLarge}},
+		{name: "a digest", commands: "GI", budget: budget{crashes: 2, digests: 1}, split: true},
+		{name: "a digest of a reply that changes", commands: "GI", budget: budget{crashes: 2, foreignWrites: 1, digests: 1}, split: true, closes: []Reason{ReplyChanged}},
+		{name: "a digest of a transaction", commands: "QQI", budget: budget{crashes: 2, digests: 1}, split: true},
 		{name: "a full relay", commands: "GII", budget: budget{crashes: 2, overflows: 1}, split: true, closes: []Reason{TooLarge}},
 	} {
 		t.Run(sc.name, func(t *testing.T) {

@@ -15,6 +15,7 @@ type Ledger struct {
 
 	requests history // from the client
 	replies  history // delivered to the client
+	digest   digest  // replaces those, if it is on
 	sent     uint64  // end of the requests that any link was given
 	finished bool
 
@@ -65,7 +66,12 @@ func (l *Ledger) Pin(why Reason) { l.token, l.staged, l.pinned = nil, nil, why }
 // Replies notes unconfirmed replies, and returns the part that the client does not have yet.
 func (l *Ledger) Replies(b []byte) ([]byte, Reason) {
 	fresh, why := l.compare(b)
-	l.replies.add(fresh)
+	if l.digest.on {
+		l.digest.deliver(fresh)
+		l.replies.skip(len(fresh))
+	} else {
+		l.replies.add(fresh)
+	}
 	return fresh, why
 }
 
@@ -77,6 +83,11 @@ func (l *Ledger) Confirm(in uint64, b []byte) ([]byte, Reason) {
 	fresh, why := l.compare(b)
 	if why != "" {
 		return nil, why
+	}
+	if l.digest.on && l.heard >= l.replies.end {
+		l.digest = digest{}
+	} else if l.digest.on && l.heard > l.at.Out { // a part of a digest cannot be compared
+		return nil, TooLarge
 	}
 	l.at = Offsets{In: in, Out: l.heard}
 	l.requests.trim(in)
@@ -93,16 +104,25 @@ func (l *Ledger) Confirm(in uint64, b []byte) ([]byte, Reason) {
 
 // compare checks the start of b against what an earlier link has delivered, and returns the rest.
 func (l *Ledger) compare(b []byte) ([]byte, Reason) {
-	if !l.replies.has(l.heard) {
+	if !l.hasReplies(l.heard) {
 		return nil, TooLarge
 	}
-	n := min(len(b), int(l.replies.end-l.heard))
-	if !l.replies.equal(l.heard, b[:n]) && !broken.Is(broken.ReplyUncompared) {
+	left := int(l.replies.end - l.heard)
+	n := min(len(b), left)
+	var same bool
+	if l.digest.on {
+		same = l.digest.repeat(b[:n], left)
+	} else {
+		same = l.replies.equal(l.heard, b[:n])
+	}
+	if !same && !broken.Is(broken.ReplyUncompared) {
 		return nil, ReplyChanged
 	}
 	l.heard += uint64(len(b))
 	return b[n:], ""
 }
+
+func (l *Ledger) hasReplies(from uint64) bool { return l.digest.on || l.replies.has(from) }
 
 // Begin opens the link after its first confirmation, and returns the requests to send first.
 func (l *Ledger) Begin() ([]byte, Reason) {
@@ -124,6 +144,7 @@ func (l *Ledger) Movable() bool { return l.open && l.heard == l.replies.end }
 func (l *Ledger) Break() (Request, Reason) {
 	wasOpen := l.open
 	l.open, l.heard, l.staged = false, l.at.Out, nil
+	l.digest.rewind()
 	switch {
 	case l.finished && wasOpen:
 		return Request{}, Ended
@@ -133,7 +154,7 @@ func (l *Ledger) Break() (Request, Reason) {
 		return Request{}, l.pinned
 	case l.token == nil:
 		return Request{}, SessionState
-	case !l.replies.has(l.at.Out) || !l.requests.has(l.at.In):
+	case !l.hasReplies(l.at.Out) || !l.requests.has(l.at.In):
 		return Request{}, TooLarge
 	}
 	return Request{Token: l.token, At: l.at, Sent: l.sent}, ""
@@ -142,15 +163,47 @@ func (l *Ledger) Break() (Request, Reason) {
 // Kept is the number of unconfirmed bytes that the ledger holds.
 func (l *Ledger) Kept() int { return l.requests.size + l.replies.size }
 
+// KeptReplies is the part of Kept that DigestReplies frees.
+func (l *Ledger) KeptReplies() int { return l.replies.size }
+
+// Received is the end of the client's requests.
+func (l *Ledger) Received() uint64 { return l.requests.end }
+
+// Owed reports whether the primary will send a confirmation without further requests, and the ledger has all that are
+// unconfirmed. It may report false in doubt.
+func (l *Ledger) Owed() bool {
+	if !l.requests.has(l.at.In) {
+		return false
+	}
+	_, complete := measure(l.requests.size, l.requests.byteAt)
+	return complete
+}
+
 // Memory is the size of the ledger's buffers.
 func (l *Ledger) Memory() int {
 	return l.requests.memory() + l.replies.memory() + cap(l.token) + cap(l.staged)
 }
 
+// DigestReplies keeps a hash instead of the unconfirmed replies. The connection stays resumable, unless the next link
+// confirms only a part of them. It does nothing while a link repeats them.
+func (l *Ledger) DigestReplies() {
+	if l.replies.size == 0 || l.heard < l.replies.end || !l.replies.has(l.at.Out) {
+		return
+	}
+	l.digest.begin()
+	for part := range l.replies.parts {
+		l.digest.deliver(part)
+	}
+	l.replies.trim(l.replies.end)
+}
+
+// ForgetRequests drops the unconfirmed requests. The connection is resumable again once the primary has confirmed them.
+func (l *Ledger) ForgetRequests() { l.requests.trim(l.requests.end) }
+
 // Forget drops the unconfirmed bytes, and the token too if more than limit bytes of memory would remain. The connection
 // is resumable again once the primary has confirmed those bytes, or replaced that token.
 func (l *Ledger) Forget(limit int) {
-	l.requests.trim(l.requests.end)
+	l.ForgetRequests()
 	l.replies.trim(l.replies.end)
 	if l.Memory() > limit {
 		l.Pin(TooLarge)

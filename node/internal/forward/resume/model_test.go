@@ -18,7 +18,7 @@ import (
 const foreign = 10
 
 // budget is how often each fault may still happen.
-type budget struct{ crashes, breaks, expiries, recoveries, refreshes, overflows, hangUps, foreignWrites, silences, coldStarts, frees int }
+type budget struct{ crashes, breaks, expiries, recoveries, refreshes, overflows, hangUps, foreignWrites, silences, coldStarts, frees, digests int }
 
 type scenario struct {
 	name, commands string
@@ -289,6 +289,7 @@ func (w *world) faults(sc *scenario) []event {
 		{"refresh the token", w.refreshes > 0 && w.link.alive, func(w *world) { w.refreshes--; w.issue("") }},
 		{"fall quiet", w.silences > 0 && w.ledger.Open(), func(w *world) { w.silences--; w.quiet = true }},
 		{"overflow", w.overflows > 0, func(w *world) { w.overflows--; w.ledger.Forget(1 << 10) }},
+		{"digest the replies", w.digests > 0, func(w *world) { w.digests--; w.ledger.DigestReplies() }},
 		{"hang up", w.hangUps > 0, func(w *world) { w.hangUps--; w.release(); w.hungUp = true; w.ledger.Finish() }},
 		{"expire", w.expiries > 0, func(w *world) {
 			w.expiries--
