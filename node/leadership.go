@@ -26,6 +26,7 @@ type leadership struct {
 	keysWait  trouble                       // what keeps it from a newer one
 
 	headAtMost atomic.Int64 // bytes of the head at the last commit
+	throttle   throttle
 
 	sealer *s3segments.Sealer
 	check  logCheck
@@ -71,8 +72,16 @@ const maxQueue = 64 << 20
 func (p *leadership) queueLimit() int64 { return min(maxQueue, p.term.HeadLimit()/2) }
 
 // Full implements engine.Term.
-func (p *leadership) Full() bool {
-	return p.appender.QueuedBytes() > p.queueLimit() && !p.queueStuck() || p.outrunsSealer()
+func (p *leadership) Full() bool { return p.queueFull() || p.pressure().holds(0) }
+
+// Overdue implements engine.Term.
+func (p *leadership) Overdue(since time.Time) bool {
+	return !p.queueFull() && !p.pressure().holds(time.Since(since))
+}
+
+// queueFull reports whether writes must wait for commits.
+func (p *leadership) queueFull() bool {
+	return p.appender.QueuedBytes() > p.queueLimit() && !p.queueStuck()
 }
 
 // queueStuck reports whether the queue may have to wait for object storage to return. Admit then refuses every
@@ -83,11 +92,11 @@ func (p *leadership) queueStuck() bool {
 }
 
 // WaitRoom implements engine.Term.
-func (p *leadership) WaitRoom(ctx context.Context) error {
-	if err := p.waitQueue(ctx); err != nil || !p.outrunsSealer() {
+func (p *leadership) WaitRoom(ctx context.Context, since time.Time) error {
+	if err := p.waitQueue(ctx); err != nil {
 		return err
 	}
-	return p.sealer.WaitSegment(ctx)
+	return p.throttle.wait(ctx, since)
 }
 
 // stuckPoll is how often a command that waits for the queue checks whether an outage has blocked it.
@@ -95,7 +104,7 @@ const stuckPoll = 250 * time.Millisecond
 
 // waitQueue blocks while the queue is over its limit and not stuck.
 func (p *leadership) waitQueue(ctx context.Context) error {
-	for p.appender.QueuedBytes() > p.queueLimit() && !p.queueStuck() {
+	for p.queueFull() {
 		poll, cancel := context.WithTimeout(ctx, stuckPoll)
 		err := p.appender.WaitRoom(poll)
 		expired := poll.Err() != nil && ctx.Err() == nil
@@ -107,14 +116,16 @@ func (p *leadership) waitQueue(ctx context.Context) error {
 	return nil
 }
 
-// outrunsSealer tells whether writes are to wait for the sealer: from three quarters of the head on, for as long as
-// it advances. So those who write faster than S3 takes it are slowed, and refused only when S3 fails or stands still.
-// A head that is fuller, as after an outage, takes some writes with every segment on its way down.
-// Every command asks, so it takes no lock while the head has room.
-func (p *leadership) outrunsSealer() bool {
+// pressure is what the throttle knows of the head at this moment. Every command asks, so it takes no lock while the head
+// has room.
+func (p *leadership) pressure() headPressure {
 	limit, queued := p.term.HeadLimit(), p.appender.QueuedStored()
-	room := limit - limit/4 - queued
-	return p.headAtMost.Load() > room && p.term.HeadBytes() > room && p.sealer.Advancing() && queued >= p.sealer.Allowance()
+	if p.headAtMost.Load()+queued <= limit/2 {
+		return headPressure{}
+	}
+	h := headPressure{limit: limit, used: p.term.HeadBytes() + queued, advancing: p.sealer.Advancing(), allowed: queued < p.sealer.Allowance()}
+	h.stalled, h.paced = p.sealer.Stalled()
+	return h
 }
 
 // warnHead logs when the head passes half of its limit, and when it is back

@@ -35,7 +35,7 @@ func (s *slowSegments) RoundTrip(r *http.Request) (*http.Response, error) {
 	return s.next.RoundTrip(r)
 }
 
-// Writes are throttled when they outpace uploads to S3, and refused only when S3 stalls.
+// Writes are throttled when they outpace uploads to S3, and refused only when S3 stalls for long.
 func TestWritesWaitForTheSealer(t *testing.T) {
 	simulate(t, func(t *testing.T, s simulated) {
 		const headLimit, size = 1 << 20, 32 << 10

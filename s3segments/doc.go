@@ -109,7 +109,8 @@
 // The primary's Sealer reads committed entries from the head, verifies their chain, and uploads them as a
 // segment. Only after S3 has acknowledged it does one fenced transaction move the sealed pointer and trim the
 // head. So an entry leaves etcd only when it is in a durable segment that the pointer covers. A Sealer that
-// is behind builds the next segment during an upload, and uploads stay in order. While S3 is unavailable it
+// is behind builds the next segment during an upload, and uploads stay in order. If the upload of a full
+// segment is late, it starts a second one of the same object. While S3 is unavailable it
 // retries with backoff, and the head grows to its limit.
 //
 // # Owners

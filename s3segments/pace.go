@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// patience is how long a segment may take before writers stop waiting for it. It is below the time after which
+// patience is how long a segment may take before writers who find no room stop waiting for it. It is below the time after which
 // Redis clients commonly give up: a refusal tells them more than a timeout.
 const patience = 2 * time.Second
 
@@ -15,6 +15,22 @@ func (s *Sealer) Advancing() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.patienceLeft() > 0
+}
+
+// LongestStall is how long writers are paced by a Sealer that frees no room. After that it is an outage, which pacing cannot bridge.
+const LongestStall = 15 * time.Second
+
+// Stalled returns for how long the Sealer has freed no room in the head, and whether writers are to be paced: a whole
+// segment has waited for less than LongestStall, and Run has not ended.
+func (s *Sealer) Stalled() (d time.Duration, paces bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return time.Since(s.dueAt), s.paces()
+}
+
+// paces is the second result of Stalled. The caller has the lock.
+func (s *Sealer) paces() bool {
+	return s.stopped == nil && s.backlog.bytes >= s.limits.size && time.Since(s.dueAt) < LongestStall
 }
 
 // Allowance is how many more bytes may be committed before the next segment has left the head, if the head is to shrink

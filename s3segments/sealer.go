@@ -86,12 +86,14 @@ type Sealer struct {
 	ready  *sealedSegment // built, and not yet trimmed to
 	ahead  *sealedSegment // built while the one before it was uploaded
 	placed bool           // the term's first segment is known not to be late, or noted
+	hedger hedger
 
 	mu        sync.Mutex
 	backlog   backlog
 	allowance allowance
 	changed   chan struct{} // closed when sealed moves, or failed or stopped changes
 	movedAt   time.Time     // when work on a segment has last begun or ended
+	dueAt     time.Time     // when work on the present segment began, which may have failed since
 	idle      bool          // Run waits for something to seal
 	segments  int64
 	bytes     int64
@@ -125,6 +127,7 @@ func NewSealer(c SealerConfig) *Sealer {
 		wake:    make(chan struct{}, 1),
 		changed: make(chan struct{}),
 		movedAt: time.Now(),
+		dueAt:   time.Now(),
 		backlog: backlog{sealed: c.Sealed, committed: c.Sealed},
 	}
 	if s.limits.size <= 0 {
@@ -142,11 +145,12 @@ func NewSealer(c SealerConfig) *Sealer {
 func (s *Sealer) Committed(p wal.Position, bytes int64) {
 	s.mu.Lock()
 	first := s.backlog.empty()
-	s.allowance = s.allowance.afterCommit(bytes, s.patienceLeft() > 0)
+	s.allowance = s.allowance.afterCommit(bytes, s.paces())
 	s.backlog.commit(p, bytes, time.Now())
 	due := first || s.backlog.bytes >= s.limits.size
 	if s.idle { // its patience begins now, not when Run gets to it
 		s.movedAt = time.Now()
+		s.dueAt = s.movedAt
 	}
 	s.mu.Unlock()
 	if due {
@@ -187,6 +191,9 @@ func (s *Sealer) run(ctx context.Context) error {
 		seal, wait := plan(s.backlog, s.limits, now)
 		mark := s.backlog.committed
 		s.movedAt, s.idle = now, !seal
+		if failures == 0 {
+			s.dueAt = now
+		}
 		s.mu.Unlock()
 		if !seal {
 			timer.Stop()
@@ -372,6 +379,15 @@ func (s *Sealer) build(ctx context.Context, base wal.Position, to uint64, now ti
 
 // upload makes the segment durable in S3.
 func (s *Sealer) upload(ctx context.Context, seg *sealedSegment) error {
+	if max(seg.stored, seg.size) < s.limits.size {
+		// Writes did not fill it, so none waits for it.
+		return s.put(ctx, seg)
+	}
+	return s.hedger.run(ctx, func(ctx context.Context) error { return s.put(ctx, seg) })
+}
+
+// put is one upload of the segment. Two may run concurrently: they store the same bytes, and the later one adopts the object.
+func (s *Sealer) put(ctx context.Context, seg *sealedSegment) error {
 	body := &revocableReader{b: seg.body}
 	defer body.revoke()
 	err := s.shard.store.PutFile(ctx, seg.key, body, seg.size, PutOptions{IfNoneMatch: true, Metadata: seg.stamps.addTo(seg.header.metadata(seg.body))})
@@ -410,6 +426,7 @@ func (s *Sealer) advance(seg *sealedSegment, mark uint64, markAt time.Time) {
 	s.backlog.advance(h.End, seg.stored, mark, markAt)
 	s.allowance = s.allowance.afterSegment(seg.stored)
 	s.movedAt = time.Now()
+	s.dueAt = s.movedAt
 	s.segments++
 	s.bytes += seg.size
 	if s.failed != nil {

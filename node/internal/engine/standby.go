@@ -2,6 +2,7 @@ package engine
 
 import (
 	"context"
+	"time"
 
 	"github.com/redoubtdb/redoubt/node/command"
 	"github.com/redoubtdb/redoubt/wal"
@@ -47,7 +48,10 @@ func (s *Standby) Committed() uint64 { return s.AppliedSeq() }
 func (s *Standby) Full() bool { return false }
 
 // WaitRoom implements Term.
-func (s *Standby) WaitRoom(context.Context) error { return nil }
+func (s *Standby) WaitRoom(context.Context, time.Time) error { return nil }
+
+// Overdue implements Term.
+func (s *Standby) Overdue(time.Time) bool { return false }
 
 // readOnly reports whether the term is a Standby. t may be nil.
 func (t *term) readOnly() bool { return t != nil && t.standby }

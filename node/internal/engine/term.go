@@ -29,7 +29,10 @@ type Term interface {
 	// Full tells whether so much waits to be committed or sealed that nothing which may add to it is to run
 	// before WaitRoom has returned.
 	Full() bool
-	WaitRoom(context.Context) error
+	// Overdue reports whether a command that has waited since some time runs although the term is Full.
+	Overdue(since time.Time) bool
+	// WaitRoom blocks a command that has waited since some time.
+	WaitRoom(ctx context.Context, since time.Time) error
 }
 
 // term is what the engine keeps of a Term.
@@ -151,24 +154,7 @@ func (e *Engine) mode() command.Mode {
 
 // WaitRoom blocks while the term is Full, or for a part of that. It returns an error
 // only when ctx ends. The lock is not held.
-func (e *Engine) WaitRoom(ctx context.Context) error {
-	if t := e.shown.term.Load(); t != nil {
-		// A log that has ended is no reason: commands then meet the node's next role.
-		_ = t.WaitRoom(ctx)
-	}
-	return ctx.Err()
-}
-
-// MustWait tells whether a command may only run after WaitRoom: the term is Full, and
-// the command may add to the log. Those that only read go on. It does not need the lock.
-func (e *Engine) MustWait(args [][]byte) bool {
-	t := e.shown.term.Load()
-	if t == nil || !t.Full() {
-		return false
-	}
-	cmd, _ := e.table.Lookup(args)
-	return cmd != nil && (cmd.Flags&(command.Write|command.MayReplicate|command.RunQueue) != 0 || cmd.FullName() == "script|load")
-}
+func (e *Engine) WaitRoom(ctx context.Context) error { return new(Turn).Wait(ctx, e) }
 
 // WaitForAll makes the unit's replies wait for everything executed so far.
 func (e *Engine) WaitForAll() {

@@ -47,6 +47,8 @@ type batch struct {
 	resumeAt    int   // the command that a suspended batch goes on with
 	rest        int64 // bytes of commands that were copied, as they wait for the one before them
 
+	turn engine.Turn // of the next command
+
 	sharesLock bool      // it may run in a group
 	executed   execution // between runLocked and respond; otherwise zero
 
@@ -78,6 +80,7 @@ func (b *batch) release() {
 	clear(b.args[:cap(b.args)])
 	b.w.B, b.args, b.ends, b.marks = b.w.B[:0], b.args[:0], b.ends[:0], b.marks[:0]
 	b.w.Over, b.finishBy, b.confirmations = false, time.Time{}, b.confirmations[:0]
+	b.turn = engine.Turn{}
 	batches.Put(b)
 }
 

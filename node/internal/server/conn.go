@@ -2,6 +2,7 @@ package server
 
 import (
 	"cmp"
+	"context"
 	"encoding/json"
 	"errors"
 	"io"
@@ -312,12 +313,12 @@ func (c *conn) advance(next int) (int, engine.Outcome, error) {
 
 // awaitRoom blocks while too many replies are held, or the log is too full for command number next.
 func (c *conn) awaitRoom(next int) error {
-	if err := c.out.waitCommits(maxHeld); err != nil || !c.srv.engine.MustWait(c.command(next)) {
+	if err := c.out.waitCommits(maxHeld); err != nil || !c.turn.MustWait(c.srv.engine, c.command(next)) {
 		return err
 	}
 	c.alone()
 	c.dropSpareBuffer()
-	return c.out.during(c.srv.engine.WaitRoom)
+	return c.out.during(func(ctx context.Context) error { return c.turn.Wait(ctx, c.srv.engine) })
 }
 
 // linger waits until the client has left as well, so that it gets the last reply: if the connection were
@@ -373,7 +374,8 @@ func (c *conn) runLocked(next, prefetched int, now time.Time) time.Duration {
 	b.Cork(c.inLongPipeline(next))
 	ran, replied, err := engine.Ran{}, 0, error(nil)
 	l, confirmed := c.link(), engine.Confirmation{}
-	for more := !c.mustMove(); more && next < len(c.ends) && !e.MustWait(c.command(next)); {
+	for more := !c.mustMove(); more && next < len(c.ends) && !c.turn.MustWait(e, c.command(next)); {
+		c.turn = engine.Turn{}
 		if next == prefetched && len(c.ends)-next >= engine.PrefetchFrom {
 			prefetched = c.prefetch(next)
 		}

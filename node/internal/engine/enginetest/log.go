@@ -109,8 +109,11 @@ func (l *Log) Committed() uint64 {
 // Full implements engine.Term.
 func (l *Log) Full() bool { return l.Filled.Load() }
 
+// Overdue implements engine.Term.
+func (l *Log) Overdue(time.Time) bool { return false }
+
 // WaitRoom implements engine.Term.
-func (l *Log) WaitRoom(ctx context.Context) error {
+func (l *Log) WaitRoom(ctx context.Context, _ time.Time) error {
 	if l.Full() {
 		<-ctx.Done()
 	}
