@@ -112,6 +112,8 @@ type NodeInfo struct {
 	Checksum   int    `json:"checksum,omitempty"` // the version of the checksums by which it verifies its memory; 0: it does not
 	// KeptWrites: it is a deposed primary that still has its data, with uncommitted writes. Its Role is "loading".
 	KeptWrites bool `json:"kept_writes,omitempty"`
+	// GivesWay: it has KeptWrites that are better discarded, so it withdraws its request for a head start.
+	GivesWay bool `json:"gives_way,omitempty"`
 	// UnreadUsers are the managed users whose rules it cannot read; nil: none.
 	UnreadUsers *UnreadUsers   `json:"unread_users,omitempty"`
 	Encryption  NodeEncryption `json:"encryption,omitzero"`

@@ -60,7 +60,8 @@ func (n *Node) follow(ctx context.Context) (*etcdfence.Term, error) {
 			return nil, fmt.Errorf("follow the log: %w", refused)
 		}
 		if vacant && ctx.Err() == nil {
-			if err = n.mayContinueLog(ctx, f.applied().Seq); err == nil {
+			err = n.mayContinueLog(ctx, f.applied().Seq)
+			if err == nil && !giveWay(ctx, n) {
 				var term *etcdfence.Term
 				if term, err = n.campaign(ctx, f.applied()); term != nil {
 					if err = n.kept.Check(term.Sealed()); err == nil {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
+	"github.com/redoubtdb/redoubt/internal/etcd/locality"
 	"github.com/redoubtdb/redoubt/node/internal/coord/kept"
 	"github.com/redoubtdb/redoubt/node/internal/engine"
 	"github.com/redoubtdb/redoubt/node/internal/ops/repair"
@@ -21,15 +22,22 @@ import (
 // nodes reconnect to etcd up to that much apart.
 const keptHeadStart = 1500 * time.Millisecond
 
+// bucketProbeTimeout bounds the read with which a deposed primary finds out whether it could reload.
+const bucketProbeTimeout = 2 * time.Second
+
 // keptHeadStartLeft is how much longer a replica waits, which could have campaigned so long ago. The deposed primary
 // may count an outage as a lapse in contact although the replica does not. So once it has registered its kept writes,
-// it also gets the time for its checks after a lapse.
+// it also gets the time for its checks after a lapse, unless it gives way.
 func keptHeadStartLeft(waited time.Duration, deposed string, peers []etcdfence.NodeInfo) time.Duration {
 	const recheck = 100 * time.Millisecond
-	if slices.ContainsFunc(peers, func(p etcdfence.NodeInfo) bool { return p.ID == deposed && p.KeptWrites }) {
-		return min(recheck, keptHeadStart+rollCallFor+segmentCheckTimeout-waited)
+	i := slices.IndexFunc(peers, func(p etcdfence.NodeInfo) bool { return p.ID == deposed && p.KeptWrites })
+	switch {
+	case i < 0:
+		return min(recheck, keptHeadStart-waited)
+	case peers[i].GivesWay:
+		return 0
 	}
-	return keptHeadStart - waited
+	return min(recheck, keptHeadStart+rollCallFor+segmentCheckTimeout+bucketProbeTimeout-waited)
 }
 
 func newKeptWrites(n *Node) *kept.Writes {
@@ -48,7 +56,35 @@ func newKeptWrites(n *Node) *kept.Writes {
 			defer e.Unlock()
 			engine.ReleaseKept(e)
 		},
+		MayReload: func(ctx context.Context) bool { return mayReload(ctx, n) },
 	})
+}
+
+// mayReload implements kept.Env.MayReload.
+func mayReload(ctx context.Context, n *Node) bool {
+	ready := func(p locality.Node) bool { return p.Replica && !p.Unfit }
+	if !slices.ContainsFunc(n.localityOfPeers(), ready) || n.segments.Unavailable() {
+		return false
+	}
+
+	// The store knows only of the outages that a request has met, and a deposed primary makes few.
+	ctx, cancel := context.WithTimeout(ctx, bucketProbeTimeout)
+	defer cancel()
+	_, err := n.segments.Owner(ctx)
+	return err == nil
+}
+
+// giveWay reports whether the node stands back instead of campaigning, and tells the replicas.
+func giveWay(ctx context.Context, n *Node) bool {
+	if !n.kept.Held() {
+		return false
+	}
+	defer n.reregister()
+	if !n.kept.GiveWay(ctx) {
+		return false
+	}
+	n.standBackUntil.Store(new(time.Now().Add(kept.GiveWayFor)))
+	return true
 }
 
 // discardKept gives up the kept writes, and returns the error with which runRoles replaces the data.

@@ -79,6 +79,8 @@ type batch struct {
 	size    int      // bytes of the payload or the parts
 	stored  int64    // what they take of the head, at most
 
+	deadline time.Time // the earliest of its units; zero: none has one
+
 	closed  int64    // when it stopped taking units, Unix milliseconds
 	sent    Position // of its entry, once the log may have that
 	resumed bool     // it is from an earlier epoch, see Unfinished
@@ -215,6 +217,9 @@ func (a *Appender) Add(u *Unit) (uint64, error) {
 		a.closeBatch()
 	}
 	b, before := a.open, a.open.size
+	if !u.Deadline.IsZero() && (b.deadline.IsZero() || u.Deadline.Before(b.deadline)) {
+		b.deadline = u.Deadline
+	}
 	if isLarge {
 		// Whoever adds it holds up others: the copying is left to the goroutine.
 		b.parts = u.take()

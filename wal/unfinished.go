@@ -1,6 +1,11 @@
 package wal
 
-import "github.com/redoubtdb/redoubt/internal/base/broken"
+import (
+	"slices"
+	"time"
+
+	"github.com/redoubtdb/redoubt/internal/base/broken"
+)
 
 // Unfinished holds the entries that an Appender had accepted and not seen committed when its epoch ended. The log
 // may have any prefix of them. Their writer finds out which with Match, and may append the rest in a later epoch,
@@ -49,6 +54,11 @@ func (u *Unfinished) Payloads() [][]byte {
 
 // Len is the number of remaining entries.
 func (u *Unfinished) Len() int { return len(u.batches) }
+
+// Overdue reports whether a remaining entry has a unit whose Deadline has come.
+func (u *Unfinished) Overdue(now time.Time) bool {
+	return slices.ContainsFunc(u.batches, func(b *batch) bool { return !b.deadline.IsZero() && !now.Before(b.deadline) })
+}
 
 // Opening returns the entry that opens the writer's next epoch. Match recognizes the last such entry: an earlier one
 // that had not arrived when the writer was elected again is fenced.

@@ -172,3 +172,33 @@ func TestUnfinishedLargeUnits(t *testing.T) {
 		}
 	})
 }
+
+func TestOnlyRemainingEntriesAreOverdue(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		log, now := &fatedLog{fate: fate{begun: 1, stored: 1}}, time.Now()
+		a := NewAppender(log, 1, Position{}, AppenderConfig{})
+		addDue := func(deadline time.Time) {
+			u := unit(0, "LPOP", "jobs")
+			u.Deadline = deadline
+			if _, err := a.Add(u); err != nil {
+				t.Fatal(err)
+			}
+		}
+		addDue(now)
+		synctest.Wait()
+		for _, deadline := range []time.Time{now.Add(time.Hour), now.Add(time.Minute), {}, now.Add(time.Hour)} {
+			addDue(deadline)
+		}
+
+		u := a.Suspend()
+		if !u.Overdue(now) {
+			t.Error("the entry in flight is not overdue")
+		}
+		if !u.Match(log.entries[0]) || u.Overdue(now.Add(time.Second)) {
+			t.Error("a committed entry still counts")
+		}
+		if !u.Overdue(now.Add(time.Minute)) {
+			t.Error("an entry does not have the earliest deadline of its units")
+		}
+	})
+}

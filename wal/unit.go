@@ -3,6 +3,7 @@ package wal
 import (
 	"encoding/binary"
 	"fmt"
+	"time"
 
 	"github.com/redoubtdb/redoubt/internal/base/large"
 )
@@ -25,6 +26,9 @@ const (
 type Unit struct {
 	// Origin is logged with the unit unless it is zero, which it has to be in entries before format 3.
 	Origin Origin
+	// Deadline, unless it is zero, is when discarding the unit becomes better than committing it. It is not logged,
+	// and only Unfinished.Overdue looks at it.
+	Deadline time.Time
 
 	n     int
 	parts [][]byte // what comes before buf, in pieces: large arguments are shared, not copied
@@ -88,6 +92,7 @@ func (u *Unit) Reset() {
 	if u.Origin.Cause != ByUnknown {
 		u.Origin = Origin{}
 	}
+	u.Deadline = time.Time{}
 	u.n, u.parts, u.size, u.buf = 0, nil, 0, u.buf[:0]
 	if cap(u.buf) > unitKeep {
 		u.buf = nil

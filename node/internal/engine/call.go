@@ -28,6 +28,9 @@ func (e *Engine) invokeAlone(s *Session, out *resp.Writer, cmd *command.Command,
 	}
 	e.scripts.cache.Trim()
 	e.madeByClient(s, as)
+	if e.admission.granted() && (e.readValues || e.replyKinds.hasValues(cmd, args)) {
+		e.unit.Deadline = replyDeadline(s)
+	}
 	e.acting = nil
 }
 
@@ -47,6 +50,7 @@ func (e *Engine) Call(s *Session, out *resp.Writer, cmd *command.Command, args [
 	if e.inExec && e.depth == 0 { // only these replies reach the client as they are
 		x.Referrer = around.Referrer
 	}
+	e.readValues = e.readValues || e.replyKinds.hasValues(cmd, args)
 	e.depth++
 	defer func() {
 		e.depth--

@@ -145,6 +145,7 @@ type Engine struct {
 	wait       uint64
 	admission  admission
 	aborted    error // why the unit cannot finish; nil: it can
+	readValues bool  // a command of the transaction or script has returned stored values
 	undo       savepoint
 	growths    growths
 	replyKinds replyKinds

@@ -10,6 +10,10 @@
 //
 // The writes' clients were told no outcome, so either is allowed. No primary serves between the loss of the lease and
 // the commit, so clients cannot tell this from a slow append.
+//
+// But a pop that commits after its client has left loses its element. So the node gives way to a replica if a remaining
+// write is overdue (wal.Unit.Deadline), and it can reload. It decides before each campaign, because only then does
+// it know how long the outage was, what the log has, and whether the bucket works.
 package kept
 
 import (
@@ -18,6 +22,7 @@ import (
 	"fmt"
 	"log/slog"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
@@ -34,7 +39,14 @@ var (
 	errBound = errors.New("a unit belongs to its term")
 )
 
-// Env is the node's memory.
+// GiveWayFor is how long a node stands back after each GiveWay.
+const GiveWayFor = 500 * time.Millisecond
+
+// maxGiveWays ends the wait for a replica that seems ready and does not take over. It outlasts the head start that a
+// replica of an older version grants in any case.
+const maxGiveWays = 16
+
+// Env is the node's memory and surroundings.
 type Env struct {
 	Logger *slog.Logger
 	// Open applies an opening entry.
@@ -44,6 +56,8 @@ type Env struct {
 	Confirm func(at wal.Position, timeMs int64, largest int)
 	// Release is called when memory equals the log.
 	Release func()
+	// MayReload reports whether a replica is ready to take over, and the node can read the bucket.
+	MayReload func(context.Context) bool
 }
 
 // Writes are the kept writes, if there are any. They belong to the goroutine that runs the node's roles.
@@ -52,6 +66,9 @@ type Writes struct {
 	entries *wal.Unfinished  // nil: nothing is kept
 	sealed  etcdfence.Sealed // of the term that executed them
 	largest int
+
+	gaveWay   int // times since Keep
+	givingWay atomic.Bool
 }
 
 // New returns Writes that hold nothing.
@@ -74,6 +91,8 @@ func boundToTerm(payload []byte) bool {
 // Keep takes Eligible entries, whose effects are in memory.
 func (w *Writes) Keep(entries *wal.Unfinished, sealed etcdfence.Sealed) {
 	w.entries, w.sealed, w.largest = entries, sealed, 0
+	w.gaveWay = 0
+	w.givingWay.Store(false)
 	for _, p := range entries.Payloads() {
 		w.largest = max(w.largest, len(p))
 	}
@@ -95,6 +114,24 @@ func (w *Writes) Stored(spill bool) (bytes int64) {
 	}
 	return bytes
 }
+
+// GiveWay reports whether the node, which could campaign now, should stand back for GiveWayFor instead.
+func (w *Writes) GiveWay(ctx context.Context) bool {
+	giveWay := w.Held() && w.entries.Overdue(time.Now()) && w.gaveWay < maxGiveWays && w.env.MayReload(ctx)
+	w.givingWay.Store(giveWay)
+	if !giveWay {
+		return false
+	}
+
+	w.gaveWay++
+	if w.gaveWay == 1 {
+		w.env.Logger.Warn("leaving the shard to a replica, because the kept writes include pops whose clients may have left")
+	}
+	return true
+}
+
+// GivingWay is the last result of GiveWay since Keep. Any goroutine may call it.
+func (w *Writes) GivingWay() bool { return w.givingWay.Load() }
 
 // Forget gives the writes up. The caller must replace the data.
 func (w *Writes) Forget() { w.entries = nil }
@@ -142,6 +179,9 @@ func (w *Writes) Opening(epoch int64, nodeID string) *wal.Entry {
 
 // Resume starts that term's appender. Finish must follow.
 func (w *Writes) Resume(to wal.Writer, cfg wal.AppenderConfig) *wal.Appender {
+	if w.entries.Overdue(time.Now()) {
+		w.env.Logger.Warn("committing pops whose clients may have left, so jobs may be lost: no replica took over, or the bucket cannot be read")
+	}
 	return w.entries.Resume(to, cfg)
 }
 

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"log/slog"
 	"testing"
+	"time"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/wal"
@@ -59,6 +60,26 @@ func TestWritesDoNotOutliveTheirLog(t *testing.T) {
 	} {
 		if err := w.Check(c.sealed); !errors.Is(err, c.want) {
 			t.Errorf("after %s: %v", name, err)
+		}
+	}
+}
+
+// A replica may seem ready and never take over.
+func TestGivingWayEnds(t *testing.T) {
+	w := New(Env{Logger: slog.New(slog.DiscardHandler), MayReload: func(context.Context) bool { return true }})
+	for range 2 {
+		a := wal.NewAppender(fullHead{}, 1, wal.Position{}, wal.AppenderConfig{})
+		pop := &wal.Unit{Deadline: time.Now()}
+		pop.Add(0, []byte("LPOP"), []byte("jobs"))
+		if _, err := a.Add(pop); err != nil {
+			t.Fatal(err)
+		}
+		w.Keep(a.Suspend(), etcdfence.Sealed{})
+
+		for i := range maxGiveWays + 1 {
+			if got, want := w.GiveWay(t.Context()), i < maxGiveWays; got != want || w.GivingWay() != want {
+				t.Fatalf("decision %d: %v, published as %v", i, got, w.GivingWay())
+			}
 		}
 	}
 }

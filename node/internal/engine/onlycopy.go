@@ -1,0 +1,32 @@
+package engine
+
+import (
+	"time"
+
+	"github.com/redoubtdb/redoubt/node/command"
+)
+
+// The reply to a pop is the only copy of its element. If the pop commits after its client has left, the element is lost,
+// whereas a pop that never commits loses nothing. So such a unit has a deadline, after which a deposed primary would
+// rather reload than commit it (package kept).
+//
+// A transaction or script can pop with GET and DEL, so any unit counts that writes and has read stored values. Counting
+// too many costs only a reload after an outage.
+
+// clientPatience is how long a client is assumed to wait for a reply. Most job queues wait for 5 s, which must also
+// cover the election, the commit and the resumption.
+const clientPatience = 3 * time.Second
+
+// hasValues reports whether the reply to a request may have stored values. For transactions and scripts it is false:
+// their commands decide.
+func (k replyKinds) hasValues(cmd *command.Command, args [][]byte) bool {
+	return cmd.Flags&(command.Write|command.ReadOnly) != 0 && k.of(cmd, args) != replyShort
+}
+
+// replyDeadline is until when the client may still get a reply from the next term.
+func replyDeadline(s *Session) time.Time {
+	if r := s.resumable; r == nil || r.pin != "" {
+		return time.Now() // the connection ends with this term
+	}
+	return time.Now().Add(clientPatience)
+}
