@@ -109,6 +109,9 @@ type Ctx struct {
 	Rand     *rand.Rand // seeded at first use when nil
 	Stats    *Stats     // may be nil
 
+	// Deferred makes a blocking pop from a list or a sorted set wait as if its keys were empty. It needs a Blocker.
+	Deferred bool
+
 	// Session is the connection's state, for the commands that know its type.
 	Session any
 

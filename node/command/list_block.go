@@ -20,10 +20,14 @@ func blockingPop[T interface {
 		if !ok {
 			return
 		}
-		if value != absent {
-			pop(key, value)
-			return
+		if value == absent {
+			continue
 		}
+		if c.Deferred {
+			break
+		}
+		pop(key, value)
+		return
 	}
 	if !c.Block(Wait{Keys: keys, Type: typ, Until: until}) {
 		c.Out.NullArray()
@@ -61,7 +65,7 @@ func blockingMove(c *Ctx, from, to bool, timeout int) {
 	src, ok := c.writeList(c.Args[1])
 	switch {
 	case !ok:
-	case src != nil:
+	case src != nil && !c.Deferred:
 		c.move(src, from, to)
 	case !c.waitForList(until, c.Args[1]):
 		c.Out.Null()

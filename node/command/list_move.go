@@ -128,6 +128,9 @@ func (p *multiPop) run(c *Ctx) (done bool) {
 		if !ok {
 			return true
 		}
+		if l != nil && c.Deferred {
+			return false
+		}
 		if l != nil {
 			c.Out.Array(2)
 			c.Out.Bulk(key)

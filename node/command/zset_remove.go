@@ -158,6 +158,9 @@ func (p *multiPop) runZSets(c *Ctx) (done bool) {
 		if !ok {
 			return true
 		}
+		if z != nil && c.Deferred {
+			return false
+		}
 		if z != nil {
 			n := int(min(p.count, int64(z.Len())))
 			c.Out.Array(2)

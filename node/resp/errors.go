@@ -59,6 +59,10 @@ type Limits struct {
 	// (client-query-buffer-limit); 1 GiB by default. A command is parsed when
 	// all of it is there, so this is also the largest command.
 	QueryBuffer int
+	// Request is the largest command in bytes that is kept; no limit by default.
+	// A larger one is discarded, see ErrDiscarded. QueryBuffer takes precedence if
+	// it is no higher.
+	Request int
 }
 
 // What a client may send before it has authenticated; see
@@ -83,5 +87,6 @@ func (l Limits) withDefaults() Limits {
 		Bulk:        limit(l.Bulk, 512<<20),
 		Inline:      limit(l.Inline, 64<<10),
 		QueryBuffer: limit(l.QueryBuffer, 1<<30),
+		Request:     limit(l.Request, maxLimit),
 	}
 }

@@ -8,12 +8,23 @@ import "bytes"
 // of Next, the arguments until the next Fill.
 //
 // The error is a *ProtocolError, or what Fill has returned, and is final.
+// Or it is ErrDiscarded, after which the next command follows.
 func (r *Reader) Next() (args [][]byte, ok bool, err error) {
 	for r.err == nil && r.r < r.w {
-		if r.buf[r.r] == '*' {
+		switch {
+		case r.discarding:
+			if r.discard() {
+				return nil, false, ErrDiscarded
+			}
+			return nil, false, r.err
+		case r.buf[r.r] == '*':
 			ok = r.multibulk()
-		} else {
+		default:
 			ok = r.inline()
+		}
+		if !ok && r.oversized() {
+			r.beginDiscarding()
+			continue
 		}
 		if !ok {
 			break

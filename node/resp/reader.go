@@ -69,6 +69,9 @@ type Reader struct {
 	slack int  // reads in a row that used little of the buffer
 	full  bool // the last read filled the buffer, there probably is more
 	given bool // the buffer is somebody else's
+
+	frugal     bool // see SetFrugal
+	discarding bool // see ErrDiscarded
 }
 
 type span struct{ start, end int }
@@ -87,6 +90,45 @@ func (r *Reader) SetLimits(l Limits) { r.limits = l.withDefaults() }
 // UnauthenticatedBulk. It applies to what is parsed from now on, so an AUTH must
 // be executed before the next call of Next.
 func (r *Reader) SetAuthenticated(yes bool) { r.authenticated = yes }
+
+// SetFrugal says whether memory is scarce. The buffer then grows only if it must, not to save reads.
+func (r *Reader) SetFrugal(yes bool) { r.frugal = yes }
+
+// Needs returns the size of the buffer that the Reader must have to continue, or 0 if the next Fill needs no larger
+// one. Within a long argument, that is the size for all of it, although the buffer grows as the bytes arrive.
+func (r *Reader) Needs() int {
+	waiting := r.Buffered()
+	if r.w < len(r.buf) || r.r >= waiting {
+		return 0
+	}
+	size := r.grown(waiting)
+	if waiting >= keepBuffer { // a mere header must not take memory from others
+		size = max(size, min(r.announced(), r.mostBuffer()))
+	}
+	if size <= len(r.buf) {
+		return 0
+	}
+	return size
+}
+
+// Saturated reports whether so many whole commands wait that none should be read before some have been consumed.
+func (r *Reader) Saturated() bool {
+	return r.limits.Request < r.limits.QueryBuffer && r.Buffered() >= r.mostBuffer()
+}
+
+// Trim gives up a buffer that a large command has left, which would otherwise stay until the next Fill.
+// Arguments that Next has returned are invalid from then on.
+func (r *Reader) Trim() {
+	switch waiting := r.Buffered(); {
+	case r.frugal && waiting == 0 && len(r.buf) > minBuffer:
+		r.replace(minBuffer)
+	case len(r.buf) > keepBuffer && len(r.buf) > 4*waiting:
+		r.replace(max(2*waiting, busyBuffer))
+	}
+	if r.left == 0 && max(cap(r.spans), cap(r.args)) > keepArgs {
+		r.spans, r.args = nil, nil
+	}
+}
 
 // Buffered returns how many received bytes are not yet part of a command that
 // Next has returned.
@@ -146,7 +188,7 @@ func (r *Reader) Fill(src io.Reader) error {
 // connection found idle; the next Fill begins again with a small buffer.
 // Arguments that Next has returned stay valid.
 func (r *Reader) Release() {
-	if r.Buffered() == 0 {
+	if r.Buffered() == 0 && !r.discarding {
 		*r = Reader{limits: r.limits, authenticated: r.authenticated, err: r.err}
 	}
 }
@@ -170,7 +212,7 @@ func (r *Reader) makeRoom() {
 		r.replace(max(2*waiting, busyBuffer))
 		return
 	}
-	if r.full && r.r > 0 && r.left > 0 && r.bulk >= longArgument && busyBuffer <= len(r.buf) && len(r.buf) < keepBuffer {
+	if r.full && !r.frugal && r.r > 0 && r.left > 0 && r.bulk >= longArgument && busyBuffer <= len(r.buf) && len(r.buf) < keepBuffer {
 		r.replace(keepBuffer)
 		return
 	}
@@ -182,7 +224,7 @@ func (r *Reader) makeRoom() {
 	switch {
 	case r.w == len(r.buf):
 		r.replace(r.grown(waiting))
-	case r.full && len(r.buf) < busyBuffer:
+	case r.full && !r.frugal && len(r.buf) < busyBuffer:
 		r.replace(min(4*len(r.buf), busyBuffer))
 	}
 }
@@ -192,17 +234,30 @@ func (r *Reader) makeRoom() {
 // from overshooting, so that larger steps are cheap.
 func (r *Reader) grown(waiting int) int {
 	size := 2 * waiting
-	if r.left > 0 && r.bulk >= 0 {
-		if need := r.pos + r.bulk + 2; need > waiting {
-			step := 4
-			if waiting >= carefulFrom {
-				step = 2 // what was announced may never come
-			}
-			size = min(step*waiting, need)
+	if need := r.announced(); need > waiting {
+		step := 4
+		if waiting >= carefulFrom {
+			step = 2 // what was announced may never come
 		}
+		size = min(step*waiting, need)
 	}
-	return max(minBuffer, min(size, r.limits.QueryBuffer+1))
+	return max(minBuffer, min(size, max(r.mostBuffer(), waiting+1), r.limits.QueryBuffer+1))
 }
+
+// announced returns the size of the command up to the end of its current argument, or 0 if that is not known.
+func (r *Reader) announced() int {
+	if r.left == 0 || r.bulk < 0 || r.discarding {
+		return 0
+	}
+	need := r.pos + r.bulk + 2
+	if r.left > 1 && need > keepBuffer {
+		need += minBuffer // for options such as EX, which would otherwise double the buffer
+	}
+	return need
+}
+
+// mostBuffer has room for the largest request, and for the line that shows a request to be larger.
+func (r *Reader) mostBuffer() int { return r.limits.Request + r.limits.Inline + minBuffer }
 
 // resizeEmpty chooses the size of the buffer when it is empty.
 func (r *Reader) resizeEmpty() {
@@ -214,7 +269,7 @@ func (r *Reader) resizeEmpty() {
 		r.replace(minBuffer)
 	case size > keepBuffer:
 		r.replace(busyBuffer)
-	case r.full && size < busyBuffer:
+	case r.full && (!r.frugal || r.discarding) && size < busyBuffer:
 		r.replace(min(4*size, busyBuffer))
 	case !little || size == minBuffer:
 		r.slack = 0

@@ -288,7 +288,7 @@ func TestHugeLimits(t *testing.T) {
 	for _, in := range []string{
 		"*1\r\n$9223372036854775807\r\nabc", "*1\r\n$2305843009213693951\r\nabc", "*9223372036854775807\r\n$1\r\na\r\n", "PING",
 	} {
-		r := NewReader(Limits{most, most, most, most})
+		r := NewReader(Limits{most, most, most, most, most})
 		r.SetAuthenticated(true)
 		if commands, _ := parse(t, r, in, bytewise); commands != nil {
 			t.Errorf("%q: %q", in, commands)

@@ -7,6 +7,7 @@ import (
 	"github.com/redoubtdb/redoubt/internal/base/argv"
 	"github.com/redoubtdb/redoubt/node/command"
 	"github.com/redoubtdb/redoubt/node/internal/cluster/routing"
+	"github.com/redoubtdb/redoubt/node/internal/flow"
 	"github.com/redoubtdb/redoubt/node/resp"
 )
 
@@ -43,6 +44,7 @@ type blockedClient struct {
 	retry     *time.Timer     // see retryAt; may be nil
 	cancel    func()          // ends the search that it waits for, see search.go; nil: there is none
 	searched  <-chan struct{} // closed by cancel
+	age       flow.Age        // when it began to wait
 	replicas  *replicaWait    // nil, unless the command is WAIT or WAITAOF
 
 	mu     sync.Mutex
@@ -62,8 +64,9 @@ type Answer struct {
 	Retry [][]byte
 	// Confirmation follows the reply on a resumable link.
 	Confirmation Confirmation
-	// Reserved is as in Ran.
-	Reserved int64
+	// Charged is what the reply takes of Flow.Memory. The client releases it, once its own account has the reply.
+	Charged int64
+	Wrote   bool // as in Ran
 
 	concluded bool
 	out       *resp.Writer // what Awake makes Reply of, without the lock
@@ -80,7 +83,7 @@ func (s *Session) Block(w command.Wait) {
 	if s.resumable != nil {
 		w.Until = s.resumable.shorten(w.Until, e.ctx.Now)
 	}
-	b := &blockedClient{s: s, cmd: e.ctx.Cmd, wait: w, term: e.term}
+	b := &blockedClient{s: s, cmd: e.ctx.Cmd, wait: w, term: e.term, age: flow.Now()}
 	b.wait.Args, b.wait.Keys = argv.Copy(w.Args), nil
 	b.waiter = waiter{typ: w.Type, anyChange: w.AnyChange, claims: w.Claims, client: b}
 	memory := queuedMemory + argv.Memory(b.wait.Args)
@@ -123,6 +126,12 @@ func (e *Engine) serveBlocked() (served bool, err error) {
 			continue
 		}
 		served = true
+		if e.Flow.mayDefer(b) { // only a key has a place at a gate
+			for _, k := range b.keys {
+				e.wake(k.db, []byte(k.key))
+			}
+			continue
+		}
 		if err = e.runAgain(b); err != nil {
 			return served, err
 		}
@@ -134,8 +143,12 @@ func (e *Engine) serveBlocked() (served bool, err error) {
 	e.ctx.Now = max(e.ctx.Now, e.Clock.Now().UnixMilli())
 	err = e.waits.serve(e.contentOf, func(w *waiter) error {
 		served = true
+		if !e.Flow.admitBlocked(e.waits.serving, w.client) {
+			return errKeyWaits
+		}
 		return e.runAgain(w.client)
 	})
+	e.Flow.sweep()
 	return served, err
 }
 
@@ -180,7 +193,7 @@ func (e *Engine) runAgain(b *blockedClient) error {
 		e.sendPushes()
 		return nil
 	}
-	a.Seq, a.Reserved = seq, e.Replies.reserve()
+	a.Seq, a.Wrote = seq, e.admission.granted() && !e.unit.Empty()
 	e.resolve(b, a)
 	e.sendPushes()
 	return nil
@@ -206,6 +219,9 @@ func (e *Engine) resolve(b *blockedClient, a *Answer) {
 	if !a.Moves && !a.concluded {
 		a.conclude(b.s, false)
 	}
+	// One push can serve many clients before any of their goroutines has run.
+	a.Charged = e.Flow.charge(int64(max(cap(a.out.B), a.out.Len())))
+	b.s.noteReply(a.out.Len())
 	b.over, b.answer = true, a
 	if b.s.hears() {
 		b.s.client.Owe()
@@ -370,12 +386,13 @@ func (s *Session) timeUp(b *blockedClient) *Answer {
 
 // StopWaiting ends what wait there is when the client has gone.
 func (s *Session) StopWaiting() {
+	s.LeaveGate()
 	s.forgetPostponed()
 	if s.waited == nil {
 		return
 	}
 	if a, _ := s.Awake(Leaving); a != nil {
 		a.Answered() // to nobody
-		s.e.Replies.Release(a.Reserved)
+		s.e.Flow.charge(-a.Charged)
 	}
 }

@@ -130,7 +130,7 @@ func (e *Engine) invoke(x *command.Ctx, s *Session, out *resp.Writer, cmd *comma
 // runOutermost runs the command that a unit consists of, under a savepoint if the unit may exceed a limit.
 func runOutermost(s *Session, x *command.Ctx) {
 	e, cmd, out := s.e, x.Cmd, x.Out
-	before, tx, room := len(out.B), s.tx, e.Replies.begin(s, out)
+	before, tx, room := len(out.B), s.tx, beginReply(s, out)
 	switch {
 	case e.growths.needSavepoint(s, cmd, x.Args):
 		e.undo.run(s, x, &room, replyReview{})

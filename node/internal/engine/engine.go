@@ -56,7 +56,7 @@ type Config struct {
 type Engine struct {
 	Clock   Clock
 	Limits  Limits
-	Replies ReplyMemory
+	Flow    Flow
 	Health  Health
 	Commits Commits
 	Acks    acks.Tracker
@@ -194,6 +194,7 @@ func New(cfg Config) *Engine {
 	e.audit = newAuditing(cfg.Audit, cfg.Table)
 	e.growths, e.replyKinds = newGrowths(cfg.Table), newReplyKinds(cfg.Table)
 	e.Limits.init()
+	e.Flow = newFlow(e)
 	e.Fresh = fresh.NewGate()
 	e.evicting.init()
 	e.Users = users.New(cfg.Table, cfg.Logger)

@@ -31,3 +31,11 @@ func (s *Session) IsBlockingPop(args [][]byte) bool {
 	}
 	return cmd.FullName() != "xreadgroup" || slices.ContainsFunc(args, func(a []byte) bool { return command.EqualFold(a, "BLOCK") })
 }
+
+// MayWrite reports whether the client's next request can change data, or send a message.
+func (s *Session) MayWrite(args [][]byte) bool {
+	s.e.lock.Lock()
+	defer s.e.lock.Unlock()
+	cmd, err := s.e.offered.Lookup(args)
+	return err == nil && !s.queues(cmd) && s.flagsOf(cmd, args)&(command.Write|command.MayReplicate) != 0
+}

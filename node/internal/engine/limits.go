@@ -13,6 +13,10 @@ type Limits struct {
 	Script atomic.Int64 // bytes that a script may hold
 	Reply  func() int   // bytes of one reply, 0: no limit; nil: there is none
 
+	// Replies returns the limits on the reply to a client's command, and Requests those on its input. nil: there are none.
+	Replies  func() ReplyBounds
+	Requests func() RequestBounds
+
 	ScriptTime atomic.Int64 // milliseconds that a script may run: script-time-limit; 0: no limit
 	Effects    atomic.Int64 // bytes of a unit's effects: max-effects-size; 0: see defaultEffects
 	Process    atomic.Int64 // bytes of memory that the node may use; 0: unknown

@@ -19,6 +19,7 @@ type transaction struct {
 	memory    int64           // what the commands take, for short arguments much more
 	needsData bool            // one of the commands is refused while the node loads
 	spoiled   bool            // a command was refused: EXEC aborts
+	tooLarge  error           // why it was spoiled although all commands were answered QUEUED; nil: it was not
 }
 
 type queued struct {
@@ -28,9 +29,9 @@ type queued struct {
 }
 
 // queue keeps a command for EXEC. A transaction that would not fit an entry of
-// the log, or takes more than memory bytes, is spoiled: it is bounded, and EXEC
+// the log, takes more than memory bytes or exceeds the bounds, is spoiled: it is bounded, and EXEC
 // tells. flags are those by which the command is judged.
-func (tx *transaction) queue(cmd *command.Command, flags command.Flags, args [][]byte, memory int64) {
+func (tx *transaction) queue(cmd *command.Command, flags command.Flags, args [][]byte, memory int64, bounds RequestBounds) {
 	tx.sources = tx.sources || sendsScript(cmd)
 	if tx.spoiled {
 		return // it will never run, so it need not be kept
@@ -46,7 +47,8 @@ func (tx *transaction) queue(cmd *command.Command, flags command.Flags, args [][
 	tx.scripts = tx.scripts || mayWriteByScript(flags)
 	tx.publishes = tx.publishes || broker.Publishes(cmd)
 	tx.memory += queuedMemory + argv.Overhead*int64(len(args)) + int64(total)
-	if tx.size > MaxCommandSize || tx.memory > memory {
+	tx.tooLarge = bounds.checkTransaction(tx.size, tx.memory)
+	if tx.tooLarge != nil || tx.size > MaxCommandSize || tx.memory > memory {
 		tx.commands, tx.spoiled, tx.memory = nil, true, 0
 	}
 }
@@ -120,6 +122,10 @@ func exec(x *command.Ctx) {
 	switch {
 	case tx == nil:
 		x.Out.Error("ERR EXEC without MULTI")
+		return
+	case tx.tooLarge != nil:
+		s.reject()
+		x.Out.Error("EXECABORT Transaction discarded because of: " + tx.tooLarge.Error())
 		return
 	case tx.spoiled:
 		s.reject()

@@ -139,11 +139,17 @@ func (e *Engine) serveNow(now time.Time) {
 
 // postpone makes s wait for the end of the pause with the command it is about to run.
 func (e *Engine) postpone(s *Session) {
-	if e.pause.postponed == nil {
-		e.pause.postponed = map[*Session]struct{}{}
-	}
-	e.pause.postponed[s] = struct{}{}
+	s.LeaveGate()
+	e.pause.add(s)
 	s.client.Sleep(time.Time{})
+}
+
+// add has s woken at the end of the pause, and when the node's role changes.
+func (p *pausing) add(s *Session) {
+	if p.postponed == nil {
+		p.postponed = map[*Session]struct{}{}
+	}
+	p.postponed[s] = struct{}{}
 	s.postponed = true
 }
 

@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"github.com/redoubtdb/redoubt/node/internal/flow"
 	"github.com/redoubtdb/redoubt/node/internal/pubsub/push"
 	"github.com/redoubtdb/redoubt/node/resp"
 )
@@ -24,15 +25,46 @@ func (e *Engine) sendPushes() {
 	if by.s != nil {
 		own = by.s.client
 	}
+	var recent recentMessages
 	for _, p := range e.pushes.Items() {
 		if p.To == own {
 			by.out.Raw(p.Data)
 			by.seq = max(by.seq, seq)
 			continue
 		}
+		if to, shares := p.To.(MessageConn); shares && len(p.Data) >= sharedFrom {
+			to.PushMessage(recent.of(p.Data), seq, generation)
+			continue
+		}
 		p.To.Push(p.Data, seq, generation)
 	}
 	e.pushes.Reset()
+}
+
+// MessageConn is a push.Conn that counts a message once for all of its receivers.
+type MessageConn interface {
+	PushMessage(m *flow.Message, seq, generation uint64)
+}
+
+// sharedFrom is the size from which that saves more than a connection needs to hold the message.
+const sharedFrom = 256
+
+// recentMessages recognises the receivers of one message. They follow each other, in at most two protocols.
+type recentMessages struct {
+	messages [2]*flow.Message
+	next     int
+}
+
+func (r *recentMessages) of(data []byte) *flow.Message {
+	for _, m := range r.messages {
+		if m != nil && &m.Data[0] == &data[0] && len(m.Data) == len(data) {
+			return m
+		}
+	}
+	m := &flow.Message{Data: data}
+	r.messages[r.next] = m
+	r.next = 1 - r.next
+	return m
 }
 
 // recipient implements push.Recipient.

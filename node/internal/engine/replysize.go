@@ -38,7 +38,7 @@ const (
 var namedReplies = map[replyKind]string{
 	replyShort: "exists touch type ttl pttl expiretime pexpiretime dbsize strlen getbit bitcount bitpos bitfield_ro pfcount " +
 		"llen hlen hstrlen hexists httl hpttl scard sismember smismember zcard zcount zlexcount zscore zmscore zrank zrevrank " +
-		"xlen geodist select unwatch publish spublish",
+		"xlen geodist select unwatch publish spublish multi discard watch readonly readwrite asking",
 	replyElement: "get mget getrange getset getdel getex hget lindex ping echo",
 	replyEnd:     "blpop brpop lmove blmove rpoplpush brpoplpush bzpopmin bzpopmax",
 	replyPop:     "lpop rpop spop zpopmin zpopmax",
@@ -81,11 +81,25 @@ func (k replyKinds) mayExceed(s *Session, cmd *command.Command, args [][]byte, r
 		return false
 	case cmd.Flags&command.Write != 0:
 		// The steps of imports and restores have no keys, and cannot be undone.
-		return len(cmd.KeySpecs) > 0 && k.bound(s, cmd, args, 0) > room
+		return len(cmd.KeySpecs) > 0 && k.bound(s, cmd, args, 0, room) > room
 	case k[cmd.Number()] != replyQueue || s.tx == nil || s.tx.flags&command.Write == 0:
 		return false
 	}
 	return k.restMayExceed(s, s.tx, 0, room)
+}
+
+// within reports whether the reply to a request surely takes at most room bytes.
+func (k replyKinds) within(s *Session, cmd *command.Command, args [][]byte, room int64) bool {
+	if k[cmd.Number()] != replyQueue {
+		return k.bound(s, cmd, args, 0, room) <= room
+	}
+	return s.tx == nil || !k.restMayExceed(s, s.tx, 0, room)
+}
+
+// tight reports whether a request's reply is usually about as large as its bound.
+func (k replyKinds) tight(cmd *command.Command, args [][]byte) bool {
+	kind := k.of(cmd, args)
+	return kind == replyEnd || kind == replyElement && cmd.Categories&(command.CatHash|command.CatList) == 0
 }
 
 // restMayExceed reports whether the replies to a transaction's commands, from the index next on, may take more than room.
@@ -96,7 +110,7 @@ func (k replyKinds) restMayExceed(s *Session, tx *transaction, next int, room in
 		if (unknown || q.cmd.Categories&command.CatJSON != 0) && k.of(q.cmd, q.args) != replyShort {
 			return true
 		}
-		if room -= k.bound(s, q.cmd, q.args, tx.memory); room < 0 {
+		if room -= k.bound(s, q.cmd, q.args, tx.memory, room); room < 0 {
 			return true
 		}
 		unknown = unknown || outgrowsArguments(q.cmd)
@@ -135,14 +149,17 @@ func (k replyKinds) of(cmd *command.Command, args [][]byte) replyKind {
 }
 
 // bound is the most bytes of a request's reply. queued is the memory of its transaction, whose earlier commands may have
-// added that much to any value; 0 without one.
-func (k replyKinds) bound(s *Session, cmd *command.Command, args [][]byte, queued int64) int64 {
+// added that much to any value; 0 without one. The bound may be loose where it is far below room.
+func (k replyKinds) bound(s *Session, cmd *command.Command, args [][]byte, queued, room int64) int64 {
 	kind, fixed := k.of(cmd, args), argumentReply*int64(len(args))
 	switch kind {
 	case replyShort:
 		return fixed
 	case replyUnbounded:
 		return noBound
+	}
+	if len(cmd.KeySpecs) == 0 && len(args) > 1 { // PING and ECHO
+		return fixed + int64(len(args[1]))
 	}
 	keys, _ := cmd.AppendKeys(s.e.undo.keys[:0], args) // the handler reports a syntax error
 	size := queued * int64(max(len(keys), 1))
@@ -151,7 +168,7 @@ func (k replyKinds) bound(s *Session, cmd *command.Command, args [][]byte, queue
 		switch size += int64(len(args[key.Index])); {
 		case !found:
 		case kind == replyEnd && queued == 0:
-			size += endBound(ref)
+			size += endBound(ref, room/4)
 		case kind == replyEnd, kind == replyElement:
 			size += ref.MemoryUsed()
 		case ref.Type() == keyspace.TypeStream:
@@ -166,11 +183,11 @@ func (k replyKinds) bound(s *Session, cmd *command.Command, args [][]byte, queue
 	return fixed + size
 }
 
-// endBound bounds the first and the last element of a value.
-func endBound(ref keyspace.Ref) int64 {
+// endBound bounds the first and the last element of a value. It does not look at those of a value below enough bytes.
+func endBound(ref keyspace.Ref, enough int64) int64 {
 	size := ref.MemoryUsed()
 	switch {
-	case size < LargeReply/2: // not worth a look
+	case size < enough:
 	case ref.Type() == keyspace.TypeList:
 		front, back := ref.List().Iterate(true), ref.List().Iterate(false)
 		first, _ := front.Next()

@@ -29,26 +29,24 @@ func TestSmallRepliesOfALongQueueNeedNoSavepoint(t *testing.T) {
 		"LRANGE q 0 -1": false, "LPOP q 2000": true,
 	} {
 		args := bytes.Fields([]byte(request))
-		if cmd, _ := e.table.Lookup(args); e.replyKinds.mayExceed(s, cmd, args, LargeReply) != want {
+		if cmd, _ := e.table.Lookup(args); e.replyKinds.mayExceed(s, cmd, args, 1<<20) != want {
 			t.Errorf("%s: want %v", request, want)
 		}
 	}
 }
 
 func TestReplyRoom(t *testing.T) {
-	const m = LargeReply
+	const m = 1 << 20
 	for _, c := range []struct {
-		bounds                 ReplyBounds
-		reserved, unsent, want int64
+		bounds       ReplyBounds
+		unsent, want int64
 	}{
-		{ReplyBounds{}, 0, 0, noBound},
-		{ReplyBounds{Reserved: 8 * m}, 3 * m, m, 5 * m},
-		{ReplyBounds{Reserved: 8 * m}, 8 * m, 0, m},
-		{ReplyBounds{Reserved: m / 2}, 0, 0, m / 2},
-		{ReplyBounds{Reserved: 8 * m, Hard: 4 * m}, 0, m, 3 * m},
-		{ReplyBounds{Hard: m}, 0, m, shortReply},
+		{ReplyBounds{}, 0, noBound},
+		{ReplyBounds{Largest: 8 * m}, m, 8 * m},
+		{ReplyBounds{Largest: 8 * m, Hard: 4 * m}, m, 3 * m},
+		{ReplyBounds{Hard: m}, m, shortReply},
 	} {
-		if got := c.bounds.room(c.reserved, c.unsent).write; got != c.want {
+		if got := c.bounds.room(c.unsent).write; got != c.want {
 			t.Errorf("%+v: %d", c, got)
 		}
 	}

@@ -125,7 +125,7 @@ func abortReply(cmd *command.Command, why error) string {
 	if cmd.Flags&command.RunQueue != 0 {
 		return fmt.Sprintf("EXECABORT Transaction rolled back because of: %v", why)
 	}
-	return fmt.Sprintf("%s %v; its writes were rolled back", errorCode(why), why)
+	return fmt.Sprintf("ERR %v; its writes were rolled back", why)
 }
 
 func (p *savepoint) begin(s *Session, out *resp.Writer) {

@@ -154,7 +154,7 @@ func TestSmallReadDoesNotBoundLaterWrites(t *testing.T) {
 		e, _, s := primary()
 		eval(t, s, `for i = 1, 20000 do redis.call("ZADD", "z", i, i) end`)
 		e.Limits.Script.Store(64 << 10)
-		e.Replies.Bounds = func() engine.ReplyBounds { return engine.ReplyBounds{Reserved: 64 << 10} }
+		e.Limits.Replies = func() engine.ReplyBounds { return engine.ReplyBounds{Largest: 64 << 10} }
 		batch(t, e, e.NewSession(2, engine.Peer{}, &listener{}), strings.Split("MULTI,"+queued+",EXEC", ",")...)
 		if got := do(t, s, "ZCARD z"); got != left {
 			t.Errorf("%s left %s members, want %s", queued, got, left)

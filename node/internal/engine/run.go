@@ -75,8 +75,8 @@ type Ran struct {
 	Seq     uint64 // the entry that the reply waits for
 	Slow    bool   // it may have taken its time
 	Held    bool   // it has not run, see routing.ErrHeld
-	// Reserved is what the reply has of Engine.Replies. The caller releases it, after an error too.
-	Reserved int64
+	AtGate  bool   // it is Postponed until a budget has room, see Flow
+	Wrote   bool   // it has changed data
 }
 
 // Run runs one command of a batch for s, whose reply goes to out. The lock is held. An error
@@ -93,6 +93,9 @@ func (e *Engine) Run(s *Session, out *resp.Writer, args [][]byte) (Ran, error) {
 	if cmd == nil && crossProtocol(args[0]) {
 		s.ending.setOver()
 		return Ran{Outcome: Foreign}, nil
+	}
+	if cmd == nil && string(args[0]) == Oversized {
+		err = e.Limits.requests().refusal()
 	}
 	ran := Ran{Slow: !Fast(cmd, len(args))}
 	if err == nil {
@@ -126,16 +129,23 @@ func (e *Engine) Run(s *Session, out *resp.Writer, args [][]byte) (Ran, error) {
 	case cmd.Flags&command.Listening != 0 && s.postponesSubscribe(cmd, args):
 		ran.Outcome = Postponed
 		return ran, nil
+	case !e.Flow.admit(s, out, cmd, args):
+		ran.Outcome, ran.AtGate = Postponed, true
+		return ran, nil
 	case s.queues(cmd):
 		if s.peer.Cluster && !s.tx.spoiled && !s.watchBroken { // Redis routes EXEC without commands that can never run
 			s.tx.slot = s.tx.slot.Join(e.Router.Current())
 		}
-		s.tx.queue(cmd, s.flagsOf(cmd, args), args, e.Limits.Query.Load())
+		s.tx.queue(cmd, s.flagsOf(cmd, args), args, e.Limits.Query.Load(), s.requestBounds())
 		out.SimpleString("QUEUED")
 	case s.peer.Cluster && e.Router.Current() > 0:
 		e.invokeInSlot(s, out, cmd, args)
 	default:
 		e.invokeAlone(s, out, cmd, args)
+	}
+	s.noteReply(out.Len() - before)
+	if e.ctx.Deferred {
+		e.Flow.endDeferredPop(s)
 	}
 	if t := s.tracking; t != nil && s.tx == nil && !isAbout(cmd, "client") {
 		t.ResetCaching() // it was for this one
@@ -153,7 +163,7 @@ func (e *Engine) Run(s *Session, out *resp.Writer, args [][]byte) (Ran, error) {
 	if ran.Seq, err = e.endUnit(); err != nil {
 		return ran, fmt.Errorf("%w: %w", ErrLost, err)
 	}
-	ran.Reserved = e.Replies.reserve()
+	ran.Wrote = e.admission.granted() && !e.unit.Empty()
 	if wrote {
 		s.wrote = e.Executed()
 	}

@@ -8,6 +8,7 @@ import (
 	"github.com/redoubtdb/redoubt/node/command"
 	"github.com/redoubtdb/redoubt/node/internal/auth/users"
 	"github.com/redoubtdb/redoubt/node/internal/cluster"
+	"github.com/redoubtdb/redoubt/node/internal/flow"
 	"github.com/redoubtdb/redoubt/node/internal/pubsub/broker"
 	"github.com/redoubtdb/redoubt/node/internal/pubsub/tracking"
 	"github.com/redoubtdb/redoubt/node/internal/replica/fresh"
@@ -100,6 +101,8 @@ type Session struct {
 	cursors         *openCursors          // nil: it has none
 	resumable       *Resumable            // nil: the session ends with its link
 	ticket          *fresh.Ticket         // for what it has sent so far; nil: it has none
+	memory          *flow.Account         // nil: it never waits for the clients' memory
+	place           *flow.Ticket          // of the command that is next, at a gate; nil: it has not waited
 	heldUntil       time.Duration         // as created: when the command that is next stops being held; 0: it is not held
 
 	// shardWrite is nil, unless the session runs one FT command for its coordinator.
@@ -112,6 +115,7 @@ type Session struct {
 	postponed        bool        // the command that is next waits for the end of CLIENT PAUSE
 	slowed           bool        // the command that is next is a login that has waited
 	redirectTarget   bool        // another client has named it in CLIENT TRACKING REDIRECT
+	largeReplies     uint8       // a bit for each of the last replies, see noteReply
 	affinity         Affinity
 	followsRedirects bool // CLIENT CAPA redirect, which RESET keeps
 	aside            bool // its command runs without the lock, see Engine.Aside
@@ -198,6 +202,9 @@ func (s *Session) Over() bool { return s.ending.isOver() }
 // Evictable tells whether the client may be cut when clients take too much memory. The lock is
 // not needed.
 func (s *Session) Evictable() bool { return !s.noEvict.Load() }
+
+// InTransaction tells whether the client has sent MULTI. Its own goroutine may ask without the lock.
+func (s *Session) InTransaction() bool { return s.tx != nil }
 
 func (s *Session) gone() bool { return s.client != nil && s.client.Gone() }
 

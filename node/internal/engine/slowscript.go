@@ -98,7 +98,7 @@ func (e *Engine) runWhileBusy(s *Session, out *resp.Writer, args [][]byte) Ran {
 		return Ran{Outcome: Postponed}
 	case cmd.Flags&command.AllowBusy != 0:
 		if s.queues(cmd) {
-			s.tx.queue(cmd, cmd.Flags, args, e.Limits.Query.Load())
+			s.tx.queue(cmd, cmd.Flags, args, e.Limits.Query.Load(), s.requestBounds())
 			out.SimpleString("QUEUED")
 			break
 		}

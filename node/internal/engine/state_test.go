@@ -34,9 +34,10 @@ func TestSessionStateIsClassified(t *testing.T) {
 		"wrote":      unobserved, // WAIT also waits for the next primary's opening entry
 		// Diagnostics and accounting.
 		"created": unobserved, "lastActive": unobserved, "lastCommand": unobserved,
-		"waitMemory": unobserved, "listenMemory": unobserved, "watchMemory": unobserved,
+		"waitMemory": unobserved, "listenMemory": unobserved, "watchMemory": unobserved, "memory": unobserved, "largeReplies": unobserved,
 		// About one command, which has either finished or runs again.
 		"ticket": unobserved, "loud": unobserved, "postponed": unobserved, "slowed": unobserved, "aside": unobserved, "heldUntil": unobserved,
+		"place": unobserved,
 	}
 	for _, f := range reflect.VisibleFields(reflect.TypeFor[Session]()) {
 		if !f.Anonymous && classes[f.Name] == "" {

@@ -32,7 +32,7 @@ func (e *Engine) beginUnit() {
 	e.slots = e.slots[:0]
 	e.recent.begin()
 	e.everything, e.readValues = false, false
-	e.wait, e.Replies.wanted = 0, 0
+	e.wait = 0
 	e.admission, e.aborted = admission{}, nil
 	e.pushes.Reset()
 }

@@ -2,6 +2,7 @@ package engine
 
 import (
 	"container/list"
+	"errors"
 	"slices"
 
 	"github.com/redoubtdb/redoubt/node/keyspace"
@@ -14,8 +15,12 @@ type waitTable struct {
 	queues   map[watchKey]*waitQueue
 	waiting  map[*waiter]struct{}
 	ready    []watchKey // each once, first come first served
+	serving  watchKey   // during serve
 	arrivals uint64
 }
+
+// errKeyWaits ends the serving of one key. Its waiters keep their places.
+var errKeyWaits = errors.New("the clients of a key wait at a gate")
 
 // waitQueue is who waits for one key, the longest in front.
 type waitQueue struct {
@@ -137,7 +142,7 @@ func (t *waitTable) keysOf(db int) []watchKey {
 // serve calls try for whoever is to be run again because of the keys that are
 // ready, in order. What a key holds is looked up anew each time: try changes it.
 // It may make further keys ready, and take the waiter it is called for out of
-// the table, but no other. An error ends it.
+// the table, but no other. An error ends it, except for errKeyWaits.
 func (t *waitTable) serve(holds func(watchKey) content, try func(*waiter) error) error {
 	for len(t.ready) > 0 {
 		k := t.ready[0]
@@ -146,7 +151,8 @@ func (t *waitTable) serve(holds func(watchKey) content, try func(*waiter) error)
 		}
 		q := t.queues[k]
 		q.ready = false // try may make it ready again
-		if err := q.serve(func() content { return holds(k) }, try); err != nil {
+		t.serving = k
+		if err := q.serve(func() content { return holds(k) }, try); err != nil && err != errKeyWaits {
 			return err
 		}
 		if q.Len() == 0 && !q.ready {

@@ -26,6 +26,8 @@ const (
 	// maxBatchArgs is how many arguments the commands of a batch have before it
 	// takes no more, give or take one command.
 	maxBatchArgs = 16 << 10
+	// maxBatchBytes is the same for their size. A batch that has to wait is copied.
+	maxBatchBytes = 256 << 10
 )
 
 // batch is the memory of one round of commands. It is pooled, so that idle
@@ -36,7 +38,8 @@ type batch struct {
 	ends  []int    // ends[i] is where command i ends in args
 	marks []mark
 
-	reserved int64 // for the last reply, until the output has it; see engine.ReplyMemory
+	wrote  bool // one of the replies is a write's
+	atGate bool // the next command waits for a budget
 
 	// Only on a resumable link.
 	offsets       []uint64 // offsets[i] is the request offset after command i
@@ -53,6 +56,7 @@ type batch struct {
 	executed   execution // between runLocked and respond; otherwise zero
 
 	finishBy time.Time // zero unless the input has ended during a wait, see halfclose.go
+	gaveUp   bool      // that was a wait for a budget
 
 	shared [][]byte // large arguments, which the engine may keep
 	copied int64    // bytes of them that were copied for that
@@ -74,22 +78,28 @@ func (b *batch) release() {
 	b.unshare()
 	// One huge reply or pipeline must not stay in the pool. Room for many
 	// arguments would make whoever gets it next look like somebody who sent them.
-	if cap(b.w.B) > 2*maxBatchReply || argv.Overhead*cap(b.args) > patient/2 {
+	if cap(b.w.B) > 2*maxBatchReply || argv.Overhead*cap(b.args) > maxBatchReply/2 {
 		return
 	}
 	clear(b.args[:cap(b.args)])
 	b.w.B, b.args, b.ends, b.marks = b.w.B[:0], b.args[:0], b.ends[:0], b.marks[:0]
 	b.w.Over, b.finishBy, b.confirmations = false, time.Time{}, b.confirmations[:0]
 	b.turn = engine.Turn{}
+	b.wrote, b.atGate, b.gaveUp, b.rest = false, false, false, 0
 	batches.Put(b)
 }
 
 // parse collects whole commands from the reader's buffer, up to maxBatch. l may be nil.
 func (b *batch) parse(rd *resp.Reader, s *engine.Session, l *link) error {
 	b.args, b.ends, b.offsets = b.args[:0], b.ends[:0], b.offsets[:0]
+	b.rest = 0
 	rd.SetAuthenticated(s.Authenticated())
-	for len(b.ends) < maxBatch && len(b.args) < maxBatchArgs {
+	buffered := rd.Buffered()
+	for len(b.ends) < maxBatch && len(b.args) < maxBatchArgs && (len(b.ends) == 0 || buffered-rd.Buffered() < maxBatchBytes) {
 		args, ok, err := rd.Next()
+		if err == resp.ErrDiscarded {
+			args, ok, err = [][]byte{[]byte(engine.Oversized)}, true, nil
+		}
 		if err != nil || !ok {
 			return err
 		}
@@ -186,13 +196,10 @@ func (b *batch) dropReplies(from int) {
 	b.confirmations = slices.DeleteFunc(b.confirmations, func(c confirmation) bool { return c.end > from })
 }
 
-// memory is what the batch takes, apart from replies with a reservation.
-func (b *batch) memory() int64 {
-	n := b.copied + b.rest + int64(argv.Overhead*cap(b.args)+8*cap(b.ends)+16*cap(b.marks))
-	if b.reserved == 0 {
-		n += int64(max(cap(b.w.B), b.w.Len()))
-	}
-	return n
+// memory is what the batch's requests take, and what its replies do.
+func (b *batch) memory() (input, making int64) {
+	input = b.copied + b.rest + int64(argv.Overhead*cap(b.args)+8*cap(b.ends)+16*cap(b.marks))
+	return input, int64(max(cap(b.w.B), b.w.Len()))
 }
 
 // small reports whether the batch's arguments are few and short.

@@ -187,13 +187,13 @@ func TestBlockedClientsAreShown(t *testing.T) {
 	if got := n.view().Blocked; got != 0 {
 		t.Errorf("%d blocked", got)
 	}
-	before, _ := n.conn(c).mem.size()
+	before := n.conn(c).mem.Size()
 	c.Block("BLPOP " + strings.Repeat("k", 3000) + " 0")
 	if got := n.view().Blocked; got != 1 {
 		t.Errorf("%d blocked", got)
 	}
 	testenv.Eventually(t, 10*time.Second, "its memory to be counted", func(context.Context) error {
-		if now, _ := n.conn(c).mem.size(); now < before+6000 {
+		if now := n.conn(c).mem.Size(); now < before+6000 {
 			return fmt.Errorf("%d bytes, %d before", now, before)
 		}
 		return nil

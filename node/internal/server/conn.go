@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/node/internal/engine"
+	"github.com/redoubtdb/redoubt/node/internal/flow"
 	"github.com/redoubtdb/redoubt/node/internal/forward/channel"
 	"github.com/redoubtdb/redoubt/node/internal/netio/poller"
 	"github.com/redoubtdb/redoubt/node/resp"
@@ -24,7 +25,8 @@ const (
 	maxHeld = 1 << 20
 	// longCommand is how many bytes of a command that is still arriving are worth a goroutine. A stream stays longer with
 	// its loop, which has to read the link anyway.
-	longCommand = 32 << 10
+	longCommand       = 32 << 10
+	longStreamCommand = 256 << 10
 	// shortPipeline is up to how many commands are not worth corking the log for.
 	shortPipeline = 16
 	// smallBuffer is a read buffer, in bytes, that an idle connection may keep;
@@ -53,27 +55,29 @@ var errGoodbye = errors.New("node: conversation ended")
 // conn is one client's connection. Whoever serves it, one goroutine at a time, alone uses what is not said to be for
 // others.
 type conn struct {
-	srv        *Server
-	nc         net.Conn
-	session    *engine.Session
-	rd         *resp.Reader // nil while it is parked and idle, see silent
-	out        *output
-	bufferSize atomic.Int64 // of the reader, for CLIENT LIST
-	received   atomic.Int64 // bytes in it
-	making     atomic.Int64 // room for the replies of the batch
-	mem        footprint
-	weighed    int64        // what weigh has last found
-	deadline   atomic.Bool  // a read deadline may be set
-	forPrimary atomic.Bool  // the client has come to the primary, see Arrival
-	newLimits  atomic.Bool  // CONFIG SET changed the protocol's limits
-	reading    atomic.Bool  // it waits for the client to say something
-	woken      atomic.Bool  // by MoveOn
-	parked     atomic.Bool  // it is left to the loop
-	silence    atomic.Int32 // for how many seconds, see lookAfter
-	known      bool         // it has said something, see meet
-	unopened   bool         // a stream whose loop has yet to read its hello
-	forwarded  bool         // by a relay or another node
-	class      linkClass    // what it counts toward
+	srv          *Server
+	nc           net.Conn
+	session      *engine.Session
+	rd           *resp.Reader // nil while it is parked and idle, see silent
+	out          *output
+	bufferSize   atomic.Int64 // of the reader, for CLIENT LIST
+	received     atomic.Int64 // bytes in it
+	heard        atomic.Int64 // bytes that were ever read
+	mem          flow.Account
+	reserved     int64                 // the size that the reader's buffer may grow to, see reserveInput
+	waits        atomic.Pointer[waits] // nil: it has never waited
+	awaitsClient atomic.Bool           // its goroutine waits for a request or a key, and not for the node
+	deadline     atomic.Bool           // a read deadline may be set
+	forPrimary   atomic.Bool           // the client has come to the primary, see Arrival
+	newLimits    atomic.Bool           // CONFIG SET changed the protocol's limits
+	reading      atomic.Bool           // it waits for the client to say something
+	woken        atomic.Bool           // by MoveOn
+	parked       atomic.Bool           // it is left to the loop
+	silence      atomic.Int32          // for how many seconds, see lookAfter
+	known        bool                  // it has said something, see meet
+	unopened     bool                  // a stream whose loop has yet to read its hello
+	forwarded    bool                  // by a relay or another node
+	class        linkClass             // what it counts toward
 
 	early  []byte                                  // what the client has said before it came here
 	moved  func(net.Conn, json.RawMessage, []byte) // see Arrival
@@ -107,6 +111,7 @@ func (c *conn) converse(err error) error {
 		case errGrouped:
 			return c.joinGroup()
 		}
+		c.session.LeaveGate()
 		c.received.Store(int64(c.rd.Buffered()))
 		if c.halfClosed() && (err == nil || endOfInput(err)) {
 			c.out.finish(time.Until(c.finishBy))
@@ -117,7 +122,7 @@ func (c *conn) converse(err error) error {
 		if err != nil {
 			return err
 		}
-		c.weigh() // the batch's buffer is back in the pool, and must not get an idle client evicted
+		c.trim()
 	}
 	return err
 }
@@ -126,9 +131,12 @@ func (c *conn) converse(err error) error {
 // client found idle gives back the buffer that a busier time has left it.
 func (c *conn) fill() error {
 	if c.newLimits.Swap(false) {
-		c.rd.SetLimits(c.srv.cfg.limits())
+		c.rd.SetLimits(c.limits())
 	}
-	if c.loop != nil && len(c.early) == 0 && (c.rd.Buffered() < longCommand || c.stream() != nil && c.rd.Buffered() < patient) {
+	if err := c.reserveInput(); err != nil {
+		return err
+	}
+	if c.loop != nil && len(c.early) == 0 && (c.rd.Buffered() < longCommand || c.stream() != nil && c.rd.Buffered() < longStreamCommand) {
 		return c.park()
 	}
 	c.alone()
@@ -165,7 +173,9 @@ func (c *conn) fillWithin(d time.Duration) error {
 			c.wakeToMove()
 		}
 	}
+	c.awaitsClient.Store(true)
 	err := c.read()
+	c.awaitsClient.Store(false)
 	if forPrimary {
 		c.reading.Store(false)
 	}
@@ -183,9 +193,7 @@ func (c *conn) read() error {
 // Read reads from the client, counting, for the reader's Fill. By now Fill has
 // made room for it.
 func (c *conn) Read(b []byte) (int, error) {
-	if err := c.makeWay(); err != nil {
-		return 0, err
-	}
+	c.weigh()
 	c.session.Heard()
 	if len(c.early) > 0 {
 		n := copy(b, c.early)
@@ -196,6 +204,7 @@ func (c *conn) Read(b []byte) (int, error) {
 	if l := c.link(); l != nil {
 		n, err = l.decode(b[:n], err)
 	}
+	c.heard.Add(int64(n))
 	if c.known || n > 0 && !channel.BeginsProbe(b[:n]) {
 		c.srv.Stats.NetInput.Add(uint64(n))
 		c.srv.Stats.Reads.Add(1)
@@ -227,12 +236,17 @@ func (c *conn) runBuffered() error {
 	} else if err := c.runBatch(c.resumeAt); err != nil {
 		return err
 	}
+	c.rd.SetLimits(c.limits())
 	for {
-		c.protocolErr = c.parse(c.rd, c.session, c.link())
-		c.share(c.rd)
-		if err := c.makeWay(); err != nil {
+		if err := c.checkState(); err != nil {
 			return err
 		}
+		c.protocolErr = c.parse(c.rd, c.session, c.link())
+		if len(c.ends) > 0 || c.rd.Discarding() {
+			c.reserved = 0 // the request that it was for has ended
+		}
+		c.share(c.rd)
+		c.weigh()
 		c.prepare()
 		if err := c.runBatch(0); err != nil || len(c.ends) == 0 {
 			return err
@@ -247,13 +261,20 @@ func (c *conn) runBatch(next int) error {
 		if next, last, err = c.advance(next); err != nil {
 			return err
 		}
+		if !c.atGate {
+			c.session.LeaveGate() // it may have been woken there, and the queue waits for it
+		}
 		if last == engine.Postponed || last == engine.Blocked {
 			c.alone()
 			c.dropSpareBuffer()
 		}
 		switch last {
 		case engine.Postponed:
-			err = c.awaitUnpaused(next, c.protocolErr != nil)
+			if c.atGate {
+				err = c.awaitTurn(next, c.protocolErr != nil)
+			} else {
+				err = c.awaitUnpaused(next, c.protocolErr != nil)
+			}
 		case engine.Behind:
 			err = c.awaitFresh(next)
 		case engine.Blocked:
@@ -293,10 +314,11 @@ func (c *conn) runBatch(next int) error {
 
 // advance is execute, once the client's limits and the log allow it. If a group has run the commands, it only answers.
 func (c *conn) advance(next int) (int, engine.Outcome, error) {
+	c.atGate = false
 	switch {
 	case c.executed.unanswered:
 		return c.respond()
-	case c.halfClosed() && c.session.IsBlockingPop(c.command(next)):
+	case c.halfClosed() && c.mustStopAt(c.command(next)):
 		return next, engine.Answered, io.EOF
 	case c.mustMove():
 		return next, engine.Forward, nil
@@ -317,6 +339,7 @@ func (c *conn) awaitRoom(next int) error {
 		return err
 	}
 	c.alone()
+	c.session.StepAside()
 	c.dropSpareBuffer()
 	return c.out.during(func(ctx context.Context) error { return c.turn.Wait(ctx, c.srv.engine) })
 }
@@ -385,7 +408,7 @@ func (c *conn) runLocked(next, prefetched int, now time.Time) time.Duration {
 		} else {
 			ran, confirmed, err = l.resumable.Run(c.w, c.command(next), c.offsets[next], l.frames.Acked())
 		}
-		c.reserved += ran.Reserved
+		c.wrote = c.wrote || ran.Wrote
 		if ran.Outcome.Pending() {
 			break
 		}
@@ -438,18 +461,17 @@ func (c *conn) respond() (int, engine.Outcome, error) {
 		c.dropReplies(c.executed.lastReply)
 		c.out.mute() // an invalidation would confirm the dropped reply
 	}
-	c.executed = execution{}
+	c.executed, c.atGate = execution{}, ran.AtGate
 	if ran.Outcome == engine.Foreign {
 		c.srv.warnCrossProtocol(c)
 	}
-	if ran.Held && len(c.marks) == 0 {
+	if (ran.Held || ran.AtGate) && len(c.marks) == 0 {
 		b = b.WithoutReplies()
 	}
 	free, dropped := c.hold(b, err)
 	if d := c.driver; d != nil && free < len(c.w.B) {
 		d.wrote = true
 	}
-	c.srv.evict(c.weighed > patient)
 	if dropped != nil {
 		return next, ran.Outcome, dropped
 	}
@@ -515,10 +537,7 @@ func (c *conn) take(generation uint64) (free int, _ error) {
 			defer l.resumable.Handed(confirmed)
 		}
 	}
-	if c.reserved > 0 {
-		return 0, c.takeReserved(generation)
-	}
-	return c.out.take(c.w.B, c.marks, &c.srv.engine.Commits, generation)
+	return c.out.take(c.w.B, c.marks, &c.srv.engine.Commits, generation, c.wrote)
 }
 
 // hold judges the replies of what was executed, and holds back those that wait. It returns how
@@ -526,8 +545,10 @@ func (c *conn) take(generation uint64) (free int, _ error) {
 // replies. A resumable link still gets them, except at the end of the term, when the next primary answers.
 func (c *conn) hold(b engine.Batch, closing error) (free int, _ error) {
 	defer b.Answered()
-	defer c.dropReservation()
 	if closing != nil && (c.link() == nil || errors.Is(closing, engine.ErrLost)) {
+		if c.wrote {
+			c.out.dropWrite()
+		}
 		return 0, closing
 	}
 	if err := b.Judge(); err != nil {
@@ -540,6 +561,7 @@ func (c *conn) hold(b engine.Batch, closing error) (free int, _ error) {
 // ones goes with them.
 func (c *conn) flush(free int) error {
 	err := c.out.flush(c.w.B[:free])
+	c.wrote = false
 	if len(c.w.B) > maxBatchReply {
 		c.out.recycle(c.w.Detach())
 		c.weigh()

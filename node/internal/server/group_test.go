@@ -32,8 +32,9 @@ func groupOf(t testing.TB, s *Server, requests ...string) *group {
 	g := &group{}
 	for i, request := range requests {
 		_, nc := net.Pipe()
-		c := &conn{srv: s, nc: nc, rd: resp.NewReader(s.cfg.limits()), batch: &batch{w: &resp.Writer{}}}
-		c.session, c.out, c.mem.all = s.engine.NewSession(int64(i), engine.Peer{}, c), newOutput(nc, c), &s.memory
+		c := &conn{srv: s, nc: nc, rd: resp.NewReader(s.cfg.limits(true)), batch: &batch{w: &resp.Writer{}}}
+		c.session, c.out = s.engine.NewSession(int64(i), engine.Peer{}, c), newOutput(nc, c)
+		c.mem.Open(s.memory)
 		t.Cleanup(c.out.close)
 		for input := strings.NewReader(request + "\r\n"); input.Len() > 0; {
 			if err := c.rd.Fill(input); err != nil {

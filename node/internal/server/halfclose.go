@@ -10,8 +10,16 @@ import (
 // A client's input may end while its command waits for a search or a hold. Reads then return at once, so the engine
 // cannot wake the connection with a read deadline. The remaining commands are all buffered, and the current batch runs
 // them within halfCloseGrace. It stops at a blocking pop, which could take an element pushed after the client has left.
+//
+// A client whose input ends while it waits for a budget has probably timed out, and would never get a write's reply.
+// So its reads still run, but it stops at its first write.
 
 func (b *batch) halfClosed() bool { return !b.finishBy.IsZero() }
+
+// mustStopAt reports whether a half-closed connection ends before a command.
+func (c *conn) mustStopAt(args [][]byte) bool {
+	return c.session.IsBlockingPop(args) || c.gaveUp && c.session.MayWrite(args)
+}
 
 // awaitHalfClosed waits for either channel, and then returns os.ErrDeadlineExceeded like a read that was woken. It
 // returns io.EOF once the grace period or the connection has ended.

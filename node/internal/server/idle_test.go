@@ -20,7 +20,7 @@ func TestIdleClientsGiveBack(t *testing.T) {
 	half.Send("*2\r\n$4\r\nECHO")
 	if c := s.conn(idle); len(s.loops) > 0 {
 		testenv.Eventually(t, time.Minute, "memory to be given back", func(context.Context) error {
-			bytes, _ := c.mem.size()
+			bytes := c.mem.Size()
 			c.out.mu.Lock()
 			defer c.out.mu.Unlock()
 			if bytes > connMemory || c.out.held != nil {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/node/internal/engine"
+	"github.com/redoubtdb/redoubt/node/internal/flow"
 	"github.com/redoubtdb/redoubt/node/internal/forward/channel"
 	"github.com/redoubtdb/redoubt/node/internal/forward/resume"
 	"github.com/redoubtdb/redoubt/node/internal/netio/poller"
@@ -164,6 +165,23 @@ func (l *link) framePush(push []byte) []byte {
 		b = channel.AppendPin(b, pin)
 	}
 	return channel.AppendReplies(b, push)
+}
+
+// frameMessage is framePush for a message with many receivers. It returns the frames that only this link gets, and
+// then those that it shares with others, if any.
+func (l *link) frameMessage(m *flow.Message) (own []byte, shared *flow.Message) {
+	switch c, confirms, counted := l.resumable.Invalidation(m.Data); {
+	case confirms:
+		return appendConfirmed(nil, c, m.Data), nil
+	case !counted:
+		if pin := l.resumable.Push(len(m.Data)); pin != "" {
+			own = channel.AppendPin(nil, pin)
+		}
+	}
+	if m.Framed == nil {
+		m.Framed = &flow.Message{Data: channel.AppendReplies(make([]byte, 0, framedSize(len(m.Data))), m.Data)}
+	}
+	return own, m.Framed
 }
 
 // framedSize estimates the size of n bytes of replies in frames.

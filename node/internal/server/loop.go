@@ -382,7 +382,7 @@ func (c *conn) goOn(d *driver) {
 	c.parked.Store(false)
 	c.reading.Store(false)
 	if c.rd == nil {
-		c.rd = resp.NewReader(c.srv.cfg.limits())
+		c.rd = resp.NewReader(c.limits())
 	}
 	err := c.read()
 	if err == poller.ErrNothing {
@@ -399,7 +399,7 @@ func (c *conn) silent() error {
 	if timeout := c.srv.cfg.Timeout.Load(); timeout > 0 && seconds > timeout && !c.session.Subscribed() {
 		return os.ErrDeadlineExceeded
 	}
-	if c.tooRoomy(seconds) && c.rd.Buffered() == 0 {
+	if c.tooRoomy(seconds) && c.rd.Buffered() == 0 && !c.rd.Discarding() {
 		c.rd = nil
 		c.bufferSize.Store(0)
 		c.out.shrink()

@@ -10,66 +10,11 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
-	"github.com/redoubtdb/redoubt/internal/test/bubble"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 	"github.com/redoubtdb/redoubt/node/command/commandtest"
 )
-
-func TestVictims(t *testing.T) {
-	for _, c := range []struct {
-		name  string
-		sizes []int64
-		back  int64
-		want  []int64
-	}{
-		{"the largest is enough", []int64{3, 50, 10}, 20, []int64{50}},
-		{"exactly enough", []int64{3, 50, 10}, 60, []int64{50, 10}},
-		{"as many as it takes", []int64{3, 50, 10}, 61, []int64{50, 10, 3}},
-		{"more than there is", []int64{3, 50, 10}, 1000, []int64{50, 10, 3}},
-		{"nobody", nil, 10, nil},
-		{"nothing to give back", []int64{3, 50}, 0, nil},
-	} {
-		var all []candidate
-		for _, n := range c.sizes {
-			all = append(all, candidate{bytes: n})
-		}
-		var got []int64
-		for _, v := range victims(all, c.back) {
-			got = append(got, v.bytes)
-		}
-		if !slices.Equal(got, c.want) {
-			t.Errorf("%s: %v, want %v", c.name, got, c.want)
-		}
-	}
-}
-
-// Whatever a connection does before and after it is evicted, the sums are of
-// those that are left.
-func TestFootprintsAddUp(t *testing.T) {
-	var m clientMemory
-	a, b := footprint{all: &m}, footprint{all: &m}
-	a.add(100)
-	b.add(10)
-	if got := a.doom(); got != 100 {
-		t.Errorf("evicting gave %d back, want 100", got)
-	}
-	if got := a.doom(); got != 0 {
-		t.Errorf("evicting twice gave %d back again", got)
-	}
-	a.add(50) // it runs on until it finds out
-	b.add(5)
-	if total, live := m.total.Load(), m.live.Load(); total != 165 || live != 15 {
-		t.Errorf("total %d, live %d; want 165, 15", total, live)
-	}
-	a.end()
-	b.end()
-	if total, live := m.total.Load(), m.live.Load(); total != 0 || live != 0 {
-		t.Errorf("after both ended: total %d, live %d", total, live)
-	}
-}
 
 // A client that has closed its connection by itself, and waits for the engine to
 // forget it, is no reason to evict others.
@@ -85,7 +30,7 @@ func TestNobodyGoesForWhoIsLeaving(t *testing.T) {
 	held := func(what string, c *conn, atLeast int64) {
 		t.Helper()
 		testenv.Eventually(t, 10*time.Second, what, func(context.Context) error {
-			if bytes, _ := c.mem.size(); bytes < atLeast {
+			if bytes := c.mem.Size(); bytes < atLeast {
 				return fmt.Errorf("it holds %d bytes", bytes)
 			}
 			return nil
@@ -112,41 +57,6 @@ func TestNobodyGoesForWhoIsLeaving(t *testing.T) {
 	}
 	if got := n.Evicted(); got != 0 {
 		t.Errorf("%d were evicted", got)
-	}
-}
-
-// While evicted connections hold more than the limit, nobody takes more.
-func TestWaitForTheEvictedToGo(t *testing.T) { bubble.Test(t, waitForTheEvictedToGo) }
-
-func waitForTheEvictedToGo(t *testing.T) {
-	var m clientMemory
-	a, b := footprint{all: &m}, footprint{all: &m}
-	a.add(100)
-	b.add(100)
-	a.doom()
-	if err := m.waitGone(t.Context(), 100); err != nil {
-		t.Errorf("no more than the limit is held: %v", err)
-	}
-	b.doom()
-	waited := make(chan error)
-	go func() { waited <- m.waitGone(t.Context(), 50) }()
-	ctx, cancel := context.WithCancel(t.Context())
-	cancelled := make(chan error)
-	go func() { cancelled <- m.waitGone(ctx, 50) }()
-	cancel()
-	if err := <-cancelled; !errors.Is(err, context.Canceled) {
-		t.Errorf("a connection that ends while it waits: %v", err)
-	}
-	a.end()
-	synctest.Wait()
-	select {
-	case err := <-waited:
-		t.Errorf("went on while 100 bytes are held: %v", err)
-	default:
-	}
-	b.end()
-	if err := <-waited; err != nil {
-		t.Error(err)
 	}
 }
 
@@ -202,7 +112,7 @@ func TestEvictionOfWhoHoldsMost(t *testing.T) {
 		}
 	}
 	testenv.Eventually(t, 10*time.Second, "clients to be evicted", func(context.Context) error {
-		if live := n.memory.live.Load(); live > 8<<20 || n.Evicted() == 0 {
+		if live := n.Memory(); live > 8<<20 || n.Evicted() == 0 {
 			return fmt.Errorf("%d bytes are held, %d were evicted", live, n.Evicted())
 		}
 		return nil
@@ -257,7 +167,7 @@ func TestWaitingClientsCountNoReplyBuffer(t *testing.T) {
 			var size int64
 			testenv.Eventually(t, 10*time.Second, "the client waits", func(context.Context) error {
 				parked := c.parked.Load()
-				if size, _ = c.mem.size(); wait.command == "" && parked || size < valueSize {
+				if size = c.mem.Size(); wait.command == "" && parked || size < valueSize {
 					return nil
 				}
 				return fmt.Errorf("it counts %d bytes", size)
@@ -285,7 +195,7 @@ func TestSessionMemoryCounts(t *testing.T) {
 		{"a name", []string{"CLIENT SETNAME " + strings.Repeat("n", 60_000)}, 1, 60_000, "RESET"},
 	} {
 		talker := talk(t, n)
-		size := func() int64 { bytes, _ := n.conn(talker).mem.size(); return bytes }
+		size := func() int64 { bytes := n.conn(talker).mem.Size(); return bytes }
 		before := size()
 		for _, l := range c.fill {
 			talker.Send(l)

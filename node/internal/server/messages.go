@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/redoubtdb/redoubt/node/internal/flow"
 	"github.com/redoubtdb/redoubt/node/internal/forward/channel"
 	"github.com/redoubtdb/redoubt/node/internal/pubsub/broker"
 )
@@ -99,6 +100,6 @@ func (r *told) End(err error) bool {
 // As an outputOwner it has a limit, and counts as no client.
 
 func (r *told) outputLimit() OutputLimit { return r.srv.cfg.outputLimit(ClassReplica) }
-func (r *told) holds(int64)              {}
+func (r *told) account() *flow.Account   { return nil }
 func (r *told) sent(int)                 {}
 func (r *told) alone()                   {}

@@ -84,6 +84,11 @@ func (c *conn) mustMove() bool { return c.forPrimary.Load() && c.srv.moving.Load
 // next of the batch on, if there is one. A client that cannot is closed once it has its replies.
 func (c *conn) move(next int) error {
 	c.alone()
+	c.session.LeaveGate()
+	c.stopWaitingForInput()
+	if c.rd.Discarding() { // the next primary would take the rest of the request for commands
+		return errors.Join(errMoved, c.out.wait())
+	}
 	l := c.link()
 	if l != nil {
 		if c.srv.engine.Resumables.End(&l.resumable); !l.resumable.MayMove() {

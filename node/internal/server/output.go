@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/node/internal/engine"
+	"github.com/redoubtdb/redoubt/node/internal/flow"
 	"github.com/redoubtdb/redoubt/node/internal/iobuf"
 	"github.com/redoubtdb/redoubt/node/internal/netio/lazycond"
 )
@@ -38,7 +39,8 @@ type output struct {
 	held     []heldReply
 	late     []heldReply // pushed while replies are owed: they come behind
 	heldSize int64
-	reserved *reservation       // nil: none
+	written  atomic.Int64       // bytes that the client has ever taken
+	writeEnd int64              // the value of written at which it has the reply to its last write, or more
 	muted    bool               // pushes are dropped
 	stalled  bool               // the loop continues a write to a stream, in place of the second goroutine
 	ready    int32              // how many of held wait for the client alone
@@ -64,8 +66,8 @@ type limitWatch struct {
 type outputOwner interface {
 	// outputLimit bounds what is held.
 	outputLimit() OutputLimit
-	// holds is told that held replies take so many bytes more, or less.
-	holds(bytes int64)
+	// account is charged for held replies; nil: they count toward no budget.
+	account() *flow.Account
 	// sent is told of each write.
 	sent(bytes int)
 	// alone is told before its goroutine waits for the client or a commit.
@@ -84,20 +86,6 @@ const pooledCopy = 1 << 10
 
 // recheckEvery is the period of watchLimit. The soft limit's duration is a number of seconds.
 const recheckEvery = time.Second
-
-type heldReply struct {
-	seq uint64
-	b   []byte
-	// buffer is unused once this reply and those before it are written; see recycle. It may be nil.
-	buffer *[]byte
-}
-
-// release recycles the reply's buffer.
-func (h heldReply) release() {
-	if h.buffer != nil {
-		iobuf.Put(*h.buffer)
-	}
-}
 
 // mark says that the replies up to end (an offset) wait for seq.
 type mark struct {
@@ -122,7 +110,7 @@ func (o *output) speak(nc net.Conn, l *loop) {
 // send takes the replies of one batch, executed in generation gen. b may be reused then, unless it
 // is longer than maxBatchReply: what is held of it is not copied.
 func (o *output) send(b []byte, marks []mark, g *engine.Commits, gen uint64) error {
-	free, err := o.take(b, marks, g, gen)
+	free, err := o.take(b, marks, g, gen, false)
 	if err != nil {
 		return err
 	}
@@ -130,23 +118,18 @@ func (o *output) send(b []byte, marks []mark, g *engine.Commits, gen uint64) err
 }
 
 // take is the part of send that does not wait for the client: it holds back what
-// has to wait for a commit and returns how much of b has not, for flush.
-func (o *output) take(b []byte, marks []mark, g *engine.Commits, gen uint64) (free int, err error) {
-	return o.takeWith(nil, b, marks, g, gen)
-}
-
-// takeWith is take for replies that may have a reservation. If so, all of them are held.
-func (o *output) takeWith(r *reservation, b []byte, marks []mark, g *engine.Commits, gen uint64) (free int, err error) {
+// has to wait for a commit and returns how much of b has not, for flush. wrote says that b has the reply to a write.
+func (o *output) take(b []byte, marks []mark, g *engine.Commits, gen uint64, wrote bool) (free int, err error) {
 	o.mu.Lock()
-	if r != nil {
-		o.reserve(r)
+	if wrote {
+		o.writeEnd = o.written.Load() + o.heldSize + int64(len(b))
 	}
 	if o.err != nil {
 		o.mu.Unlock()
 		return 0, o.err
 	}
 	released := o.released
-	if len(o.held) == 0 && !o.writing && r == nil {
+	if len(o.held) == 0 && !o.writing {
 		for len(marks) > 0 && marks[0].seq <= released {
 			free, marks = marks[0].end, marks[1:]
 		}
@@ -155,14 +138,11 @@ func (o *output) takeWith(r *reservation, b []byte, marks []mark, g *engine.Comm
 	late := o.late
 	o.owed, o.late = false, nil
 	for _, m := range marks {
-		o.held = append(o.held, keep(m.seq, b[start:m.end:m.end], len(b)))
-		o.count(m.end-start, 1)
+		h := keep(m.seq, b[start:m.end:m.end], len(b))
+		o.held = append(o.held, h)
+		o.count(h)
 		start = m.end
 	}
-	if r != nil && start > 0 {
-		o.splitLastByte()
-	}
-	o.releaseBeyond(o.heldSize)
 	o.held = append(o.held, late...)
 	o.findReady()
 	if err = o.judge(int64(free)); err == nil {
@@ -180,18 +160,6 @@ func (o *output) takeWith(r *reservation, b []byte, marks []mark, g *engine.Comm
 		}
 	}
 	return free, nil
-}
-
-// keep returns a reply to be held, of a batch's whole bytes.
-func keep(seq uint64, reply []byte, whole int) heldReply {
-	switch {
-	case whole > maxBatchReply:
-		return heldReply{seq: seq, b: reply}
-	case len(reply) < pooledCopy:
-		return heldReply{seq: seq, b: append([]byte(nil), reply...)}
-	}
-	b := iobuf.Append(nil, reply)
-	return heldReply{seq: seq, b: b, buffer: &b}
 }
 
 // flush writes what take has left to be written at once. What the client does not take is held, in front.
@@ -216,9 +184,14 @@ func (o *output) flush(b []byte) error {
 func (o *output) recycle(buffer []byte) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	if n := len(o.held); n > 0 {
-		o.held[n-1].buffer = new(buffer)
-	} else if !o.writing {
+	switch n := len(o.held); {
+	case n > 0:
+		last := &o.held[n-1]
+		written := max(cap(buffer)-int(o.heldSize), 0) // but its memory stays
+		last.buffer = new(buffer)
+		last.extra += written
+		o.charge(int64(written))
+	case !o.writing:
 		iobuf.Put(buffer)
 	}
 }
@@ -231,22 +204,30 @@ func (o *output) findReady() {
 	}
 }
 
-// write sends b without the lock held; it returns with the lock.
+// write sends b without the lock held; it returns with the lock. It writes in parts, so that a slow client's
+// progress shows.
 func (o *output) write(b []byte) error {
 	o.writing = true
 	o.watchLimit()
 	nc, extra := o.nc, ciphertext(o.nc, len(b))
-	o.owner.holds(extra)
+	o.charge(extra)
 	o.mu.Unlock()
-	n, err := nc.Write(b)
+	n, err := nc.Write(b[:min(len(b), maxBatchReply)])
+	for err == nil && n < len(b) {
+		o.written.Add(int64(n))
+		o.owner.sent(n)
+		b = b[n:]
+		n, err = nc.Write(b[:min(len(b), maxBatchReply)])
+	}
 	o.mu.Lock()
-	o.owner.holds(-extra)
+	o.charge(-extra)
 	return o.wrote(n, err)
 }
 
 // wrote notes that n bytes were written, and why not more if that is for good.
 func (o *output) wrote(n int, err error) error {
 	o.writing = false
+	o.written.Add(int64(n))
 	o.owner.sent(n)
 	if err != nil {
 		o.fail(writeError{err})
@@ -282,24 +263,15 @@ func (o *output) sendReleased(joined []byte) []byte {
 	defer o.mu.Unlock()
 	defer func() { o.listed = false }()
 	for o.err == nil && o.ready > 0 && !o.writing && !o.started && !o.stalled {
-		n := o.sendable()
-		h := o.next(n, &joined)
+		h := o.next(o.sendable(), &joined)
 		o.writing = true
 		o.mu.Unlock()
 		sent, err := o.nc.WriteNow(h.b)
 		o.mu.Lock()
-		o.unread -= int64(len(h.b))
-		o.count(-len(h.b), -n)
-		switch rest := h.b[sent:]; {
-		case err != nil || len(rest) == 0 || o.err != nil:
-			h.release()
-		case len(h.b) > maxBatchReply:
-			o.putBack(heldReply{b: rest, buffer: h.buffer})
-		default:
-			o.putBack(keep(0, rest, len(h.b)))
-			h.release()
+		if err == nil && sent < len(h.b) && o.err == nil {
+			o.putBack(h.cut(sent))
 		}
-		o.releaseBeyond(o.heldSize)
+		o.delivered(h)
 		if o.wrote(sent, err) == nil {
 			o.judge(0)
 		}
@@ -319,17 +291,24 @@ func (o *output) next(n int, joined *[]byte) heldReply {
 	*joined = (*joined)[:0]
 	for _, h := range o.held[:n] {
 		*joined = append(*joined, h.b...)
-		h.release()
 	}
-	return heldReply{b: *joined}
+	all := heldReply{b: *joined}
+	o.count(all) // first, or the budget would seem to have room for a moment
+	o.uncount(o.held[:n]...)
+	for _, h := range o.held[:n] {
+		o.release(h)
+	}
+	return all
 }
 
-// delivered accounts for the whole of h, which stands for n replies, having been written.
-func (o *output) delivered(h heldReply, n int) {
-	h.release()
+// delivered accounts for h having been written, or put back.
+func (o *output) delivered(h heldReply) {
 	o.unread -= int64(len(h.b))
-	o.count(-len(h.b), -n)
-	o.releaseBeyond(o.heldSize)
+	o.uncount(h)
+	o.release(h)
+	if o.heldSize == 0 && o.err == nil {
+		o.writeEnd = 0 // it is too high if a write was in progress when it was set
+	}
 }
 
 // remove takes the first n held replies out, which are about to be written.
@@ -346,7 +325,7 @@ func (o *output) putBack(rest heldReply) {
 	o.held = slices.Insert(o.held, 0, rest)
 	o.ready++
 	o.unread += int64(len(rest.b))
-	o.count(len(rest.b), 1)
+	o.count(rest)
 	o.awaitClient()
 }
 
@@ -382,16 +361,8 @@ func (o *output) watchLimit() {
 			o.watch = nil
 			return
 		}
-		o.ageReservation(recheckEvery)
 		o.watch.recheck.Reset(recheckEvery)
 	})}
-}
-
-// count accounts for replies that are held, or with negative numbers no more.
-func (o *output) count(bytes, replies int) {
-	before := o.unreserved()
-	o.heldSize += int64(bytes)
-	o.owner.holds(o.unreserved() - before + heldMemory*int64(replies))
 }
 
 // writeHeld sends held replies as they are released.
@@ -415,10 +386,11 @@ func (o *output) writeHeld() {
 			continue
 		}
 		h := o.next(n, &joined)
-		if o.write(h.b) != nil {
+		err := o.write(h.b)
+		o.delivered(h)
+		if err != nil {
 			return
 		}
-		o.delivered(h, n)
 		o.judge(0)
 		o.changed.Broadcast()
 		if cap(joined) > keepJoined {
@@ -430,7 +402,7 @@ func (o *output) writeHeld() {
 // sendable is how many of the held replies may be sent now, in one write.
 func (o *output) sendable() int {
 	n, size := 0, 0
-	for n < int(o.ready) && (n == 0 || size+len(o.held[n].b) <= maxBatchReply) {
+	for n < int(o.ready) && (n == 0 || size+len(o.held[n].b) <= maxBatchReply && !o.held[0].alone() && !o.held[n].alone()) {
 		size += len(o.held[n].b)
 		n++
 	}
@@ -441,24 +413,36 @@ func (o *output) sendable() int {
 // which was executed in generation gen. It does not wait for the client. b must not be
 // changed any more.
 func (o *output) push(b []byte, seq uint64, g *engine.Commits, gen uint64) {
+	o.pushHeld(heldReply{seq: seq, b: b, pushed: len(b) + heldMemory}, g, gen)
+}
+
+// pushMessage is push for a message that counts once for all of its receivers.
+func (o *output) pushMessage(m *flow.Message, seq uint64, g *engine.Commits, gen uint64) {
+	o.pushHeld(heldReply{seq: seq, b: m.Data, extra: -len(m.Data), message: m, pushed: heldMemory}, g, gen)
+}
+
+func (o *output) pushHeld(h heldReply, g *engine.Commits, gen uint64) {
 	o.mu.Lock()
 	if o.err != nil || o.muted {
 		o.mu.Unlock()
 		return
 	}
 	if o.owed {
-		o.late = append(o.late, heldReply{seq: seq, b: b})
+		o.late = append(o.late, h)
 	} else {
-		o.held = append(o.held, heldReply{seq: seq, b: b})
+		o.held = append(o.held, h)
 		o.findReady()
 	}
-	o.count(len(b), 1)
+	if h.message != nil {
+		o.owner.account().Budget().Hold(h.message)
+	}
+	o.count(h)
 	o.judge(0)
 	o.see()
-	waits := seq > o.released
+	waits := h.seq > o.released
 	o.mu.Unlock()
 	if waits { // without the lock: Commits takes its own lock first
-		g.Hold(gen, seq, o)
+		g.Hold(gen, h.seq, o)
 	}
 }
 
@@ -475,7 +459,8 @@ func (o *output) mute() {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	for _, h := range o.late {
-		o.count(-len(h.b), -1)
+		o.uncount(h)
+		o.release(h)
 	}
 	o.muted, o.late = true, nil
 }
@@ -572,5 +557,10 @@ func (o *output) close() {
 	for o.started || o.writing {
 		o.changed.Wait(&o.mu)
 	}
-	o.releaseBeyond(0)
+	for _, h := range slices.Concat(o.held, o.late) {
+		o.uncount(h)
+		h.buffer = nil // a batch may still refer to it
+		o.release(h)
+	}
+	o.held, o.late, o.ready, o.unread = nil, nil, 0, 0
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/redoubtdb/redoubt/internal/test/bubble"
 	"github.com/redoubtdb/redoubt/node/internal/engine"
+	"github.com/redoubtdb/redoubt/node/internal/flow"
 	"github.com/redoubtdb/redoubt/node/internal/netio/poller"
 )
 
@@ -43,12 +44,13 @@ func pair(t *testing.T) (server, client net.Conn) {
 
 // tally is an outputOwner that counts what it is told.
 type tally struct {
-	limit      OutputLimit
-	held, left atomic.Int64
+	limit OutputLimit
+	held  *flow.Account // may be nil
+	left  atomic.Int64
 }
 
 func (c *tally) outputLimit() OutputLimit { return c.limit }
-func (c *tally) holds(bytes int64)        { c.held.Add(bytes) }
+func (c *tally) account() *flow.Account   { return c.held }
 func (c *tally) sent(bytes int)           { c.left.Add(int64(bytes)) }
 func (c *tally) alone()                   {}
 
@@ -241,7 +243,8 @@ func TestHeldRepliesCount(t *testing.T) {
 	server, client := pair(t)
 	g := &engine.Commits{}
 	gen := g.Begin(0)
-	var told tally
+	told := tally{held: new(flow.Account)}
+	told.held.Open(flow.NewBudget(func() int64 { return 0 }, func() {}))
 	o := newOutput(server, &told)
 	defer o.close()
 	large := make([]byte, maxBatchReply+1)
@@ -252,7 +255,7 @@ func TestHeldRepliesCount(t *testing.T) {
 		t.Error("a large reply was copied")
 	}
 	replies(t, o, g, gen, "small", 2)
-	if got, want := told.held.Load(), int64(len(large)+len("small\n")+2*heldMemory); got != want {
+	if got, want := told.held.Size(), int64(len(large)+len("small\n")+2*heldMemory); got != want {
 		t.Errorf("%d bytes are held, want %d", got, want)
 	}
 	g.Commit(2)
@@ -262,7 +265,7 @@ func TestHeldRepliesCount(t *testing.T) {
 	if err := o.wait(); err != nil {
 		t.Fatal(err)
 	}
-	if got := told.held.Load(); got != 0 {
+	if got := told.held.Size(); got != 0 {
 		t.Errorf("%d bytes are held after all was sent", got)
 	}
 }

@@ -57,7 +57,7 @@ func (o *output) continueWrite(s *stall) {
 			o.held[0], o.held, o.ready = heldReply{}, o.held[1:], o.ready-1
 		}
 		s.written = 0
-		o.delivered(h, 1)
+		o.delivered(h)
 	}
 	if o.wrote(total, err) == nil && o.judge(0) == nil && o.ready > 0 {
 		s.stream.WhenWritable(s.resume)

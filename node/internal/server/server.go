@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/node/internal/engine"
+	"github.com/redoubtdb/redoubt/node/internal/flow"
 	"github.com/redoubtdb/redoubt/node/internal/forward/channel"
 	"github.com/redoubtdb/redoubt/node/resp"
 )
@@ -39,12 +40,15 @@ type Server struct {
 	screener    *screener
 	sharedLinks atomic.Int64
 
-	memory clientMemory
-	moving atomic.Bool   // see MoveOn
-	terms  atomic.Uint64 // how often the node has become the primary
-	warned atomic.Int64  // Unix seconds of the last warnCrossProtocol
+	memory  *flow.Budget
+	evictor evictor
+	moving  atomic.Bool   // see MoveOn
+	terms   atomic.Uint64 // how often the node has become the primary
+	warned  atomic.Int64  // Unix seconds of the last warnCrossProtocol
 
 	warnedLogin atomic.Int64 // Unix seconds of the last refused login that was logged
+	warnedDrop  atomic.Int64 // and of the last noteDroppedWrite
+	greetings   atomic.Int64 // see chargeGreeting
 
 	handshakes chan struct{} // slots of those that compute
 	warnedTLS  atomic.Int64  // Unix seconds of the last handshakeFailed that was logged
@@ -82,7 +86,10 @@ func New(e *engine.Engine, cfg Config) *Server {
 		handshakes: handshakeSlots(),
 	}
 	s.screener = newScreener(s)
-	e.Replies.Bounds = s.cfg.replyBounds
+	s.evictor.srv = s
+	s.memory = flow.NewBudget(s.cfg.ClientMemory, s.evictor.arm)
+	e.Flow.Memory = s.memory
+	e.Limits.Replies, e.Limits.Requests = s.cfg.replyBounds, s.cfg.requestBounds
 	return s
 }
 
@@ -182,7 +189,7 @@ func (s *Server) welcome(nc net.Conn, a Arrival) bool {
 		return false
 	}
 	s.Stats.countConnection()
-	c := &conn{srv: s, class: class, rd: resp.NewReader(s.cfg.limits())}
+	c := &conn{srv: s, class: class, rd: resp.NewReader(s.cfg.limits(true))}
 	nc = s.adopt(c, nc)
 	c.nc = nc
 	_, overTLS := nc.(*tlsConn)
@@ -192,7 +199,8 @@ func (s *Server) welcome(nc net.Conn, a Arrival) bool {
 		id = s.portableID()
 	}
 	c.session = s.engine.NewSession(id, peer, c)
-	c.mem.all = &s.memory
+	c.mem.Open(s.memory)
+	c.session.WaitIn(&c.mem)
 	c.out = newOutput(nc, c)
 	c.out.loop = c.loop
 	c.rd.SetAuthenticated(c.session.Authenticated())
@@ -278,8 +286,10 @@ func (c *conn) end(err error) {
 	case errors.Is(err, resp.ErrQueryBufferLimit):
 		s.Stats.QueryLimitCuts.Add(1)
 	}
-	// From here on nobody can evict it, and nobody else need go for it.
-	c.mem.doom()
+	if (errors.Is(err, errOutputLimit) || errors.Is(err, errEvicted)) && c.out.owesWrite() {
+		s.noteDroppedWrite(c, err)
+	}
+	c.stopWaitingForInput()
 	c.session.StopWaiting()
 	c.rd = nil
 	if c.onward != nil {
@@ -299,7 +309,7 @@ func (c *conn) end(err error) {
 		s.engine.Resumables.End(&l.resumable)
 	}
 	c.session.End()
-	c.mem.end()
+	c.mem.Close()
 	if c.onward != nil {
 		c.alone()
 		c.onward()
@@ -369,6 +379,7 @@ func (s *Server) Close() error {
 		err = s.ln.Close()
 	}
 	s.wg.Wait()
+	s.evictor.stop()
 	if !already {
 		s.stopLoops()
 	}

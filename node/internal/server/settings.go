@@ -2,8 +2,10 @@ package server
 
 import (
 	"sync/atomic"
+	"time"
 
 	"github.com/redoubtdb/redoubt/node/internal/engine"
+	"github.com/redoubtdb/redoubt/node/internal/flow"
 	"github.com/redoubtdb/redoubt/node/resp"
 )
 
@@ -60,30 +62,40 @@ func (s *Settings) hasDefaultShare() bool {
 	return share > 0 && share == s.DefaultClientShare()
 }
 
-// replyBounds implements engine.ReplyMemory.Bounds. By default, large replies have memory of their own, enough to return
-// the largest request. A limit that an operator has chosen includes them.
+// replyBounds implements engine.Limits.Replies. By default, a reply can return the largest request. A limit that an
+// operator has chosen allows half as much, because a reply is there twice while it grows.
 func (s *Settings) replyBounds() engine.ReplyBounds {
+	// framing is what a reply may have in addition to the value that a request has stored.
+	const framing = 1 << 20
 	all := s.ClientMemory()
-	b := engine.ReplyBounds{Hard: s.outputLimit(ClassNormal).Hard, Ordinary: all / 2, Reserved: all / 2}
+	b := engine.ReplyBounds{Hard: s.outputLimit(ClassNormal).Hard, Largest: all / 2}
 	if s.hasDefaultShare() {
-		b.Reserved, b.Reads = all+engine.LargeReply, true
+		b.Largest, b.Reads = all+min(framing, all/8), true
 	}
 	return b
 }
 
-// evictionLimit is what connections may hold apart from so many reserved bytes; 0: no limit.
-func (s *Settings) evictionLimit(reserved int64) int64 {
+// requestBounds implements engine.Limits.Requests. A queue of short commands takes over twice their size, so by
+// default it gets more room than one request.
+func (s *Settings) requestBounds() engine.RequestBounds {
 	all := s.ClientMemory()
 	if s.hasDefaultShare() {
-		return all
+		return engine.RequestBounds{Largest: all, Memory: all + all/2}
 	}
-	return all - min(reserved, all/2)
+	return engine.RequestBounds{Largest: all, Memory: all}
 }
 
-// ReplyLimit is how long the replies of one batch may be without a reservation; 0: as long as they
+// lonePatience is flow.Pressure.Lone. A limit that an operator has chosen is enforced sooner.
+func (s *Settings) lonePatience() time.Duration {
+	if s.hasDefaultShare() {
+		return flow.LonePatience
+	}
+	return flow.Patience
+}
+
+// ReplyLimit is how long a reply may be to which replyBounds do not apply, such as a search's; 0: as long as it
 // will. What passes the hard client-output-buffer-limit is never sent, so it
-// need not be made, and a client whose replies take half of what all clients may
-// hold is as good as evicted: while a reply grows it is there twice.
+// need not be made, and while a reply grows it is there twice.
 func (s *Settings) ReplyLimit() int {
 	limit := s.ClientMemory() / 2
 	if hard := s.outputLimit(ClassNormal).Hard; hard > 0 && (limit == 0 || hard < limit) {
@@ -94,7 +106,11 @@ func (s *Settings) ReplyLimit() int {
 
 func (s *Settings) outputLimit(class ClientClass) OutputLimit { return s.Output.Load()[class] }
 
-// limits are those of what the reader of a connection takes.
-func (s *Settings) limits() resp.Limits {
-	return resp.Limits{Bulk: int(s.Engine.Bulk.Load()), QueryBuffer: int(s.Engine.Query.Load())}
+// limits are those of what the reader of a connection takes. maxmemory-clients bounds only an evictable client.
+func (s *Settings) limits(evictable bool) resp.Limits {
+	l := resp.Limits{Bulk: int(s.Engine.Bulk.Load()), QueryBuffer: int(s.Engine.Query.Load())}
+	if evictable {
+		l.Request = int(s.requestBounds().Largest)
+	}
+	return l
 }

@@ -32,7 +32,7 @@ func (c *conn) fromSidecar() bool { return channel.FromSidecar(c.peerState()) }
 func (c *conn) readHello(nc net.Conn, peer tls.ConnectionState) (channel.Passed, error) {
 	if st := c.stream(); channel.FromSidecar(peer) && (st == nil || st.LineLength() == 0) {
 		m := &metered{Conn: nc, c: c}
-		defer func() { c.mem.add(-m.charged) }()
+		defer func() { c.endGreeting(m.charged) }()
 		nc = m
 	}
 	return channel.ReceiveFrom(nc, peer)
@@ -48,9 +48,7 @@ type metered struct {
 func (m *metered) Read(b []byte) (int, error) {
 	n, err := m.Conn.Read(b)
 	if m.read += int64(n); m.read-m.charged >= smallBuffer {
-		m.c.mem.add(m.read - m.charged)
-		m.charged = m.read
-		m.c.srv.evict(false)
+		m.charged = m.c.chargeGreeting(m.charged, m.read-m.charged)
 	}
 	return n, err
 }

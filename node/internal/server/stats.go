@@ -34,19 +34,25 @@ func (s *Stats) Reset() {
 }
 
 // Memory is what all connections take, in bytes.
-func (s *Server) Memory() int64 { return s.memory.total.Load() + s.engine.Replies.Reserved() }
+func (s *Server) Memory() int64 { return s.memory.Total() }
+
+// Waiting is how many clients, or keys with blocked clients, wait for maxmemory-clients.
+func (s *Server) Waiting() int { return s.memory.Waiting() }
+
+// DroppedWrites is how many connections were closed at a limit while the reply to a write was unsent.
+func (s *Server) DroppedWrites() uint64 { return s.evictor.droppedWrites.Load() }
 
 // LargestBuffers are the largest of any connection, in bytes.
 func (s *Server) LargestBuffers() (input, output int64) {
 	s.each(func(c *conn) {
 		held, _ := c.out.size()
-		input, output = max(input, c.bufferSize.Load()), max(output, held+c.making.Load())
+		input, output = max(input, c.bufferSize.Load()), max(output, held+c.mem.Making())
 	})
 	return input, output
 }
 
 // Evicted is how many clients were cut because all took too much memory.
-func (s *Server) Evicted() uint64 { return s.memory.evicted.Load() }
+func (s *Server) Evicted() uint64 { return s.evictor.evicted.Load() }
 
 // Failures counts the connections that were refused, failed their handshake, or were closed at a limit.
 func (s *Server) Failures() uint64 {

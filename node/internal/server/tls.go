@@ -46,12 +46,9 @@ var errHandshake = tlsconn.ErrHandshake
 // counts for maxmemory-clients.
 func (c *conn) handshake(t *tlsConn, timeout time.Duration) error {
 	held := int64(0)
-	defer func() { c.mem.add(-held) }()
+	defer func() { c.endGreeting(held) }()
 	return t.Agree(timeout, func(bytes int) {
-		more := 2 * int64(bytes)
-		held += more
-		c.mem.add(more)
-		c.srv.evict(false)
+		held = c.chargeGreeting(held, 2*int64(bytes))
 	})
 }
 

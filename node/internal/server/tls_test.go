@@ -14,6 +14,7 @@ import (
 
 	"github.com/redoubtdb/redoubt/internal/crypto/pki"
 	"github.com/redoubtdb/redoubt/node/internal/engine"
+	"github.com/redoubtdb/redoubt/node/internal/flow"
 )
 
 // certificate returns a server's certificate for 127.0.0.1, and the pool that trusts it.
@@ -71,11 +72,11 @@ func TestTLSHandshakesCompute(t *testing.T) {
 				nc := newTLSConn(here, config, all)
 				srv := &Server{cfg: &Settings{}, engine: new(engine.Engine)}
 				cn := &conn{srv: srv, nc: nc}
-				cn.mem.all = &srv.memory
+				cn.mem.Open(flow.NewBudget(srv.cfg.ClientMemory, func() {}))
 				if err := cn.handshake(nc, time.Minute); err != nil {
 					t.Error(err)
 				}
-				if held, _ := cn.mem.size(); held != 0 {
+				if held := cn.mem.Size(); held != 0 {
 					t.Errorf("%d bytes are counted after the handshake", held)
 				}
 			})

@@ -18,6 +18,7 @@ func (c *conn) serveTool(t *tlsConn) error {
 		return err
 	}
 	c.moved = nil
+	c.session.WaitIn(nil) // an operator must get through while clients wait
 	c.session.SetAffinity(engine.ThisNode)
 	c.out.speak(t, c.loop)
 	return nil

@@ -4,12 +4,14 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"io"
 	"os"
 	"time"
 
 	"github.com/redoubtdb/redoubt/internal/base/argv"
 	"github.com/redoubtdb/redoubt/internal/base/large"
 	"github.com/redoubtdb/redoubt/node/internal/engine"
+	"github.com/redoubtdb/redoubt/node/internal/flow"
 )
 
 // What a connection's goroutine does while its client waits for a key, its turn to log in, the
@@ -22,12 +24,16 @@ var longPast = time.Unix(1, 0)
 // Sleep implements engine.Client. It is called by the connection's goroutine before anybody can
 // wake it, who sets another deadline.
 func (c *conn) Sleep(until time.Time) {
+	c.waiting().sleep(until)
 	c.nc.SetReadDeadline(until)
 	c.deadline.Store(true)
 }
 
 // Wake implements engine.Client.
 func (c *conn) Wake() {
+	if w := c.waits.Load(); w != nil {
+		w.wake()
+	}
 	if c.watched != nil {
 		c.watched.SetReadDeadline(longPast) // not c.nc: a late call must not reach the next owner, see quit
 		return
@@ -47,6 +53,22 @@ func (c *conn) Push(b []byte, seq, generation uint64) {
 		b = l.framePush(b)
 	}
 	c.out.push(b, seq, &c.srv.engine.Commits, generation)
+	c.srv.evictor.checkOverflow()
+}
+
+// PushMessage implements engine.MessageConn.
+func (c *conn) PushMessage(m *flow.Message, seq, generation uint64) {
+	if l := c.link(); l != nil {
+		var own []byte
+		own, m = l.frameMessage(m)
+		if len(own) > 0 {
+			c.out.push(own, seq, &c.srv.engine.Commits, generation)
+		}
+	}
+	if m != nil {
+		c.out.pushMessage(m, seq, &c.srv.engine.Commits, generation)
+	}
+	c.srv.evictor.checkOverflow()
 }
 
 // Owe implements engine.Client.
@@ -54,11 +76,10 @@ func (c *conn) Owe() { c.out.owe() }
 
 // Buffers implements engine.Client.
 func (c *conn) Buffers() engine.Buffers {
-	b := engine.Buffers{Received: c.received.Load(), Making: c.making.Load()}
+	b := engine.Buffers{Received: c.received.Load(), Making: c.mem.Making()}
 	b.Free = max(0, c.bufferSize.Load()-b.Received)
 	b.Held, b.Replies = c.out.size()
-	b.Total, _ = c.mem.size()
-	b.Total += c.out.reservedSize()
+	b.Total = c.mem.Input() + b.Making + max(c.mem.Unsent(), b.Held) // as in Redis, a shared message counts for each
 	return b
 }
 
@@ -67,9 +88,10 @@ func (c *conn) Buffers() engine.Buffers {
 // bytes that are no commands. retry is the request to run before that one, if any.
 func (c *conn) awaitServed(next int, unreadable bool) (retry [][]byte, _ error) {
 	c.keepRest(next)
-	defer func() { c.rest = 0 }()
 	for {
+		c.awaitsClient.Store(c.session.SearchDone() == nil)
 		err := c.readAhead(unreadable)
+		c.awaitsClient.Store(false)
 		if done := c.session.SearchDone(); done != nil && endOfInput(err) {
 			err = c.awaitHalfClosed(done, nil)
 		}
@@ -96,7 +118,6 @@ func (c *conn) awaitServed(next int, unreadable bool) (retry [][]byte, _ error) 
 // command number next on.
 func (c *conn) awaitUnpaused(next int, unreadable bool) error {
 	c.keepRest(next)
-	defer func() { c.rest = 0 }()
 	var err error
 	for err == nil {
 		if !c.session.Authenticated() && c.rd.Buffered() > strangerAhead {
@@ -107,6 +128,34 @@ func (c *conn) awaitUnpaused(next int, unreadable bool) error {
 	}
 	if endOfInput(err) && c.session.Delayed() {
 		err = c.awaitHalfClosed(nil, time.After(dozeFor))
+	}
+	if !errors.Is(err, os.ErrDeadlineExceeded) {
+		return err
+	}
+	c.session.Resume()
+	return nil
+}
+
+// awaitTurn reads on until the budget that command number next waits for may have room. The client may be unable to
+// read its replies before it has sent its whole pipeline.
+func (c *conn) awaitTurn(next int, unreadable bool) error {
+	c.keepRest(next)
+	var err error
+	for err == nil && !c.halfClosed() {
+		// Without such replies, TCP holds the client back at no cost.
+		if c.rd.Buffered() >= longCommand && c.rd.Needs() > 0 && c.out.idle() {
+			err = c.awaitWake()
+		} else {
+			err = c.readAhead(unreadable)
+		}
+	}
+	if err == nil || endOfInput(err) {
+		c.gaveUp = true
+		c.finishBy = time.Now().Add(halfCloseGrace)
+		if c.mustStopAt(c.command(next)) {
+			return io.EOF
+		}
+		err = c.awaitWake()
 	}
 	if !errors.Is(err, os.ErrDeadlineExceeded) {
 		return err
@@ -134,6 +183,9 @@ func doze(ctx context.Context) error {
 // keepRest copies the commands of the batch from number next on: what is read from now
 // on may move what they are made of.
 func (c *conn) keepRest(next int) {
+	if c.rest > 0 { // an earlier wait has copied them
+		return
+	}
 	start := c.start(next)
 	rest := argv.Copy(c.args[start:])
 	copy(c.args[start:], rest)
@@ -145,6 +197,9 @@ func (c *conn) keepRest(next int) {
 func (c *conn) readAhead(unreadable bool) error {
 	if unreadable {
 		_, err := c.Read(make([]byte, 512))
+		return err
+	}
+	if err := c.reserveReadAhead(); err != nil {
 		return err
 	}
 	err := c.rd.Fill(c)
@@ -160,20 +215,21 @@ func (c *conn) answer(a *engine.Answer, err error) error {
 	if err == nil && a.Over {
 		err = errOutputLimit
 	}
-	if c.reserved += a.Reserved; a.Retry != nil || a.Over {
-		c.dropReservation()
+	if a.Retry != nil || a.Over {
+		c.srv.memory.AddReplies(-a.Charged)
 		a.Answered()
 		return err
 	}
-	if a.Reserved > 0 && len(c.w.B) == 0 {
+	c.wrote = a.Wrote
+	if len(a.Reply) > cap(c.w.B) && len(c.w.B) == 0 {
 		c.w.B = a.Reply
 	} else {
 		c.w.B = large.Append(c.w.B, a.Reply)
 	}
 	c.mark(a.Seq)
 	c.confirm(a.Confirmation)
-	c.rest = 0
 	c.weigh()
+	c.srv.memory.AddReplies(-a.Charged)
 	free, dropped := c.hold(a.Batch, err)
 	if dropped != nil {
 		return dropped

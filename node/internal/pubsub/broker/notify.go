@@ -35,6 +35,9 @@ type Notifier struct {
 // NewNotifier returns a notifier with all events turned off.
 func NewNotifier(to *Subscribers, env NotifyEnv) Notifier { return Notifier{env: env, to: to} }
 
+// Enabled reports whether a write can cause a notification.
+func (n *Notifier) Enabled() bool { return n.setting.events.keyspace || n.setting.events.keyevent }
+
 // NotifySetting is notify-keyspace-events and where it comes from.
 type NotifySetting struct {
 	events     eventFilter

@@ -2,15 +2,10 @@ package server
 
 import (
 	"fmt"
-	"io"
-	"net"
 	"strings"
 	"testing"
-	"testing/synctest"
-	"time"
 
 	"github.com/redoubtdb/redoubt/internal/storage/level"
-	"github.com/redoubtdb/redoubt/internal/test/bubble"
 	"github.com/redoubtdb/redoubt/node/command/commandtest"
 )
 
@@ -51,7 +46,7 @@ func TestAcceptedValuesCanBeRead(t *testing.T) {
 			}
 		}
 		wantPrefix(t, c.Get("DBSIZE"), ":0")
-		s.awaitTrue("the reservations to end", func() bool { return s.engine.Replies.Reserved() == 0 })
+		s.awaitTrue("the replies to be released", func() bool { return s.memory.Replies() == 0 })
 	}
 	s := serve(t)
 	test(t, s, s.addr)
@@ -99,81 +94,6 @@ func TestWriteWithTooLargeAReplyChangesNothing(t *testing.T) {
 			lastReply(c, "SELECT 0;RENAME l q")
 			wantPrefix(t, waiting.Reply(), "-ERR the reply exceeds")
 			wantPrefix(t, c.Get("LLEN q"), ":1")
-		})
-	}
-}
-
-// Twenty clients pop large elements and do not read them yet. Each gets its element or an error, and none is evicted.
-func TestLargeRepliesShareTheirMemory(t *testing.T) {
-	const size, clients = 3 << 20, 20
-	for name, c := range map[string]struct {
-		explicit, blocked bool
-		served            int
-	}{"default": {served: 3}, "blocked": {blocked: true, served: 3}, "explicit": {explicit: true, served: 1}} {
-		t.Run(name, func(t *testing.T) {
-			bubble.Test(t, func(t *testing.T) {
-				s := servePipes(t)
-				if s.defaultShare(3 * size); c.explicit {
-					s.settings.Memory = 0
-				}
-				other := s.pipe()
-				push := func() {
-					ask(t, other, fmt.Sprintf(`EVAL "for i = 1, 5 do redis.call('RPUSH', 'q', string.rep('v', %d)) end" 0`, size))
-				}
-				if !c.blocked {
-					push()
-				}
-				var all []net.Conn
-				for i := range clients {
-					all = append(all, s.pipe())
-					fmt.Fprint(all[i], "BRPOPLPUSH q taken 0\r\n")
-					synctest.Wait()
-				}
-				if c.blocked {
-					push()
-				}
-				synctest.Wait()
-				wantPrefix(t, ask(t, other, "LLEN taken"), fmt.Sprint(":", c.served))
-				for _, nc := range all[c.served:] {
-					wantPrefix(t, ask(t, nc, ""), "-TRYAGAIN")
-				}
-				for _, nc := range all[:c.served] {
-					wantPrefix(t, ask(t, nc, ""), fmt.Sprint("$", size))
-					_, err := io.CopyN(io.Discard, nc, size+1)
-					noError(t, err)
-				}
-				synctest.Wait()
-				if left := s.engine.Replies.Reserved(); left != int64(c.served) || s.Evicted() != 0 {
-					t.Errorf("%d bytes are reserved for the last byte of each reply, and %d clients were evicted", left, s.Evicted())
-				}
-			})
-		})
-	}
-}
-
-func TestReservationsEnd(t *testing.T) {
-	for name, end := range map[string]func(net.Conn){
-		"stuck client":  func(net.Conn) { time.Sleep(reservationTime + recheckEvery) },
-		"closed client": func(nc net.Conn) { nc.Close() },
-	} {
-		t.Run(name, func(t *testing.T) {
-			bubble.Test(t, func(t *testing.T) {
-				s := servePipes(t)
-				s.defaultShare(8 << 20)
-				first, second := s.pipe(), s.pipe()
-				ask(t, first, "SETRANGE k 5999999 x")
-				wantPrefix(t, ask(t, first, "GET k"), "$6000000")
-				wantPrefix(t, ask(t, second, "GET k"), "-TRYAGAIN")
-				end(first)
-				time.Sleep(recheckEvery)
-				wantPrefix(t, ask(t, second, "GET k"), "$6000000")
-				first.Close()
-				second.Close()
-				time.Sleep(recheckEvery)
-				if held := s.Memory(); held != 0 {
-					t.Errorf("%d bytes are counted without a client", held)
-				}
-			})
 		})
 	}
 }

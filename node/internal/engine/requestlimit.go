@@ -1,0 +1,48 @@
+package engine
+
+import (
+	"fmt"
+
+	"github.com/redoubtdb/redoubt/node/command"
+)
+
+// Oversized is the command that stands in for a request which was discarded because of RequestBounds.Largest.
+// It is refused like any other, so it keeps its place in a pipeline and spoils a transaction.
+const Oversized = "oversized-request"
+
+// RequestBounds are the limits that maxmemory-clients puts on one client's input, in bytes. 0 means no limit.
+type RequestBounds struct {
+	Largest int64 // a request, or the arguments of a transaction
+	Memory  int64 // a transaction's queue, which takes more than its arguments
+}
+
+func (l *Limits) requests() RequestBounds {
+	if l.Requests == nil {
+		return RequestBounds{}
+	}
+	return l.Requests()
+}
+
+// requestBounds exempts a client that has sent CLIENT NO-EVICT ON, as Redis does.
+func (s *Session) requestBounds() RequestBounds {
+	if !s.Evictable() {
+		return RequestBounds{}
+	}
+	return s.e.Limits.requests()
+}
+
+// refusal is the reply to Oversized.
+func (b RequestBounds) refusal() error {
+	return command.Error(fmt.Sprintf("ERR the request exceeds the %d bytes that maxmemory-clients allows", b.Largest))
+}
+
+// checkTransaction returns why a transaction with so many bytes of arguments and of memory can never run, or nil.
+func (b RequestBounds) checkTransaction(size, memory int64) error {
+	switch {
+	case b.Largest > 0 && size > b.Largest:
+		return fmt.Errorf("its arguments exceed the %d bytes that maxmemory-clients allows", b.Largest)
+	case b.Memory > 0 && memory > b.Memory:
+		return fmt.Errorf("its queue exceeds the %d bytes that maxmemory-clients allows", b.Memory)
+	}
+	return nil
+}
