@@ -9,6 +9,7 @@ import (
 
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/node/internal/coord/membership"
+	"github.com/redoubtdb/redoubt/node/internal/pubsub/feed"
 )
 
 // ErrShardRemoved is returned by Run when the node's shard is no longer part of its cluster.
@@ -20,10 +21,13 @@ func (n *Node) startMesh() {
 		return
 	}
 	n.mesh = membership.NewMesh(&n.directory, membership.MeshEnv{
-		Shard:        n.cfg.Shard,
-		Logger:       n.log,
-		Leads:        func() bool { return n.leading.Load() != nil },
-		Dial:         func(ctx context.Context, addr, key string) (*tls.Conn, error) { return n.identity.Dial(ctx, addr, key) },
+		Shard:  n.cfg.Shard,
+		Logger: n.log,
+		Leads:  func() bool { return n.leading.Load() != nil },
+		Dial:   func(ctx context.Context, addr, key string) (*tls.Conn, error) { return n.identity.Dial(ctx, addr, key) },
+		Self: func() feed.Peer {
+			return feed.Peer{ID: n.cfg.NodeID, Addr: n.announce.any, Key: n.identity.Key(), SameShard: true}
+		},
 		Deliver:      n.engine.Broker.Feeds.Receive,
 		Missed:       n.engine.Broker.Feeds.Missed,
 		Progress:     n.engine.Broker.Feeds.Progressed,

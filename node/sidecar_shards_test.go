@@ -118,7 +118,10 @@ func TestSidecarServesClusterClients(t *testing.T) {
 	if got := strings.Join(append(got, local.Reply()), " "); got != "[:1] [b job] [smessage b hello]" {
 		t.Errorf("after a planned failover: %s", got)
 	}
-	global.Gone()
+	client(1).Get("PUBLISH news hello")
+	if got := global.Reply(); got != "[message news hello]" {
+		t.Errorf("after a planned failover: %s", got)
+	}
 
 	// A shard returns at an address that only the other shard can tell.
 	h.Hold(nil)

@@ -12,7 +12,8 @@ func newBroker(e *Engine) (*broker.Broker, broker.Notifier) {
 	primary := func() bool { return e.term != nil }
 	b := broker.New(broker.Env{
 		Lock: &e.lock, AwaitScript: e.awaitScript, Interrupt: e.Interrupt,
-		Pushes: &e.pushes, SendPushes: e.sendPushes,
+		InScript: func() bool { return e.scripts.slow != nil },
+		Pushes:   &e.pushes, SendPushes: e.sendPushes,
 		Primary: primary, Tail: func() (uint64, uint64) { return e.term.tail() },
 		Applied: e.shown.applied.Load, ErrLost: ErrLost, Acks: &e.Acks,
 		WakePostponed: e.pause.wake,

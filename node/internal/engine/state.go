@@ -4,9 +4,11 @@ import (
 	"errors"
 	"fmt"
 	"reflect"
+	"sync"
 
 	"github.com/redoubtdb/redoubt/internal/storage/level"
 	"github.com/redoubtdb/redoubt/node/internal/pubsub/broker"
+	"github.com/redoubtdb/redoubt/node/internal/pubsub/feed"
 	"github.com/redoubtdb/redoubt/node/internal/pubsub/tracking"
 )
 
@@ -200,18 +202,22 @@ func (e *Engine) detachSubscribers() {
 	if e.Broker.Subscribers.Empty() {
 		return
 	}
+	positions := sync.OnceValue(e.Broker.Feeds.Positions)
 	for s := range e.clients {
-		if s.subscribed.Load() && (s.affinity == ThePrimary || s.ListensToPrimary()) {
-			s.detach()
+		switch moves := s.subscribed.Load() && (s.affinity == ThePrimary || s.ListensToPrimary()); {
+		case moves && s.peer.Cluster:
+			s.detach(positions())
+		case moves:
+			s.detach(nil)
 		}
 	}
 }
 
 // detach keeps the client's subscriptions for Leave. It remains in subscribed mode.
-func (s *Session) detach() {
+func (s *Session) detach(positions []feed.Position) {
 	e := s.e
 	s.affinity = ThePrimary // none of its commands may run here any more
-	s.detached = e.Broker.Subscribers.Detach(s.subscriber(), e.term.epoch, e.Notifier.Events())
+	s.detached = e.Broker.Subscribers.Detach(s.subscriber(), e.term.epoch, e.Notifier.Events(), positions)
 }
 
 // closeDetached closes the subscribers that have not left by the time this node leads again.
@@ -224,9 +230,10 @@ func (e *Engine) closeDetached() {
 }
 
 // Continue makes the session of a client that is new here what it was on another node. After an
-// error the connection must be closed. carrier is as for Leave. The lock is not held.
+// error the connection must be closed. carrier is as for Leave. It may wait for other nodes. The lock is not held.
 func (s *Session) Continue(st State, carrier string) error {
 	e := s.e
+	e.Broker.Feeds.CatchUp(st.Subscriptions)
 	e.Lock()
 	defer e.lock.Unlock()
 	if st.Version < 0 || st.Version > trackingVersion || st.DB < 0 || st.DB >= e.ks.NumDBs() || st.Proto != 2 && st.Proto != 3 || st.Fresh > freshOff {
@@ -307,14 +314,14 @@ func (s *Session) continueSubscriptions(subs *broker.Subscriptions) error {
 		return nil
 	case !s.authenticated:
 		return errors.New("the client has subscriptions without a login")
-	case s.peer.Cluster && !e.Broker.Subscribers.WithinShard(subs, e.Router.Owns):
+	case s.peer.Cluster && !e.Broker.Complete(subs, e.Router.Owns):
 		return errors.New("the client may have missed messages of other shards")
 	}
 	if err := e.Broker.Subscribers.Resume(s.subscriber(), s.user(), subs, e.Notifier.Events()); err != nil {
 		return err
 	}
 	if e.sendPushes(); !e.serving() {
-		s.detach()
+		s.detach(nil) // its positions would differ from those of the subscribers that have left
 	}
 	return nil
 }

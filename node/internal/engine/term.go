@@ -125,6 +125,9 @@ func (e *Engine) StepDown(tail wal.Position, left time.Duration) (clean bool) {
 	e.publish()
 	e.unblockAll()
 	e.Broker.EndTerm(t.epoch, t.executed, t.generation)
+	if !clean {
+		e.Broker.DropBacklog()
+	}
 	e.Tracker.InvalidateAll()
 	if !clean && t.kept {
 		e.Kept.Store(true)

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/node/internal/forward/channel"
+	"github.com/redoubtdb/redoubt/node/internal/pubsub/broker"
 	"github.com/redoubtdb/redoubt/node/internal/pubsub/feed"
 	"github.com/redoubtdb/redoubt/node/resp"
 )
@@ -18,19 +19,19 @@ func (c *conn) beFed(t *tlsConn, p channel.Passed) error {
 		return err
 	}
 	c.onward = func() {
-		err := c.srv.feed(t, p.SameShard)
+		err := c.srv.feed(t, broker.FeedRequest{SameShard: p.SameShard, Numbered: p.Numbered})
 		c.srv.log.Debug("a node's message feed has ended", "addr", t.RemoteAddr(), "err", err)
 	}
 	return errMoved
 }
 
 // feed runs a feed until either node ends it. Its unsent messages are bounded by the output limit of replicas.
-func (s *Server) feed(nc net.Conn, sameShard bool) error {
+func (s *Server) feed(nc net.Conn, req broker.FeedRequest) error {
 	r := &told{srv: s}
 	r.out = newOutput(nc, r)
 	defer r.out.close()
 	defer context.AfterFunc(s.ctx, func() { r.out.end(net.ErrClosed) })()
-	f := s.engine.Broker.Feeds.Open(r, sameShard)
+	f := s.engine.Broker.Feeds.Open(r, req)
 	if f == nil {
 		return io.EOF
 	}
@@ -44,7 +45,7 @@ func (s *Server) feed(nc net.Conn, sameShard bool) error {
 		} else if err == nil {
 			var request feed.Request
 			if request, err = feed.ParseRequest(words); err == nil {
-				f.Handle(request)
+				err = f.Handle(request)
 			}
 		}
 		if err != nil {

@@ -26,8 +26,9 @@ type MeshEnv struct {
 	// Dial opens the channel to the node with a key.
 	Dial func(ctx context.Context, addr, key string) (*tls.Conn, error)
 
-	// Deliver, Missed and Progress are as in feed.Config.
-	Deliver          func(channel, text []byte)
+	// Self, Deliver, Missed and Progress are as in feed.Config.
+	Self             func() feed.Peer
+	Deliver          func(feed.Delivery)
 	Missed, Progress func()
 	// DrainTimeout is how long a former primary's stream may still deliver messages.
 	DrainTimeout time.Duration
@@ -50,7 +51,7 @@ type Mesh struct {
 // NewMesh returns a Mesh of the peers in dir. The tasks of its Member run it.
 func NewMesh(dir *Directory, env MeshEnv) *Mesh {
 	m := &Mesh{env: env, dir: dir}
-	m.Feeds = feed.NewHub(feed.Config{Dial: m.dialFeed, Deliver: m.deliver, Missed: env.Missed, Progress: env.Progress, Logger: env.Logger})
+	m.Feeds = feed.NewHub(feed.Config{Self: env.Self, Dial: m.dialFeed, Deliver: m.deliver, Missed: env.Missed, Progress: env.Progress, Logger: env.Logger})
 	m.Search = fanout.New(fanout.Config{Shard: env.Search, Cluster: dir, Primary: m.primaryOf, Peers: m.searchPeers, Dial: m.dialSearch})
 	return m
 }
@@ -75,7 +76,7 @@ func (m *Mesh) dialPeer(ctx context.Context, addr, key string, purpose channel.P
 
 // dialFeed opens the feed of another node, by the deadline of ctx.
 func (m *Mesh) dialFeed(ctx context.Context, p feed.Peer) (feed.Conn, error) {
-	nc, err := m.dialPeer(ctx, p.Addr, p.Key, channel.Passed{Feed: true, SameShard: p.SameShard})
+	nc, err := m.dialPeer(ctx, p.Addr, p.Key, channel.Passed{Feed: true, SameShard: p.SameShard, Numbered: true})
 	if errors.Is(err, syscall.ECONNREFUSED) || channel.OtherProcess(err) {
 		return nil, fmt.Errorf("%w: %w", feed.ErrGone, err)
 	}
@@ -103,7 +104,7 @@ func (m *Mesh) BeginStream(key string) (ended func()) {
 
 // deliver forwards a message. A node of this shard uses its feed once it has stepped down, so the rest of its stream
 // comes first.
-func (m *Mesh) deliver(from feed.Peer, channel, text []byte) {
+func (m *Mesh) deliver(from feed.Peer, d feed.Delivery) {
 	if s := m.stream.Load(); s != nil && s.key == from.Key {
 		select {
 		case <-s.ended:
@@ -111,7 +112,7 @@ func (m *Mesh) deliver(from feed.Peer, channel, text []byte) {
 			m.stream.CompareAndSwap(s, nil)
 		}
 	}
-	m.env.Deliver(channel, text)
+	m.env.Deliver(d)
 }
 
 func (m *Mesh) searchPeers() (peers []fanout.Peer) {

@@ -205,6 +205,7 @@ type Passed struct {
 	// Feed is no client either, but asks for messages by channel (package feed). Epoch is then NoTerm.
 	Feed      bool `json:"feed,omitempty"`
 	SameShard bool `json:"same_shard,omitempty"` // comes with Feed
+	Numbered  bool `json:"numbered,omitempty"`   // comes with Feed; see broker.FeedRequest
 	// Search is not a client either, and continues with FT requests (package fanout). Epoch is then NoTerm.
 	Search bool `json:"search,omitempty"`
 	// Observe is no client either, but goes on with questions (package insight). Epoch is then NoTerm.

@@ -11,7 +11,8 @@
 // notifications do not travel: each node's [Notifier] generates its own.
 //
 // A subscriber misses no message while it stays connected. A replica or a moving subscriber that has received the
-// whole previous term gets the start of the next one replayed. Where there may be a gap, the subscriber's
+// whole previous term gets the start of the next one replayed. In cluster mode, the new primary also fetches what
+// other nodes have published meanwhile ([Feeds.CatchUp]). Where there may be a gap, the subscriber's
 // connection is closed.
 //
 // The caller holds the engine's lock, unless a method says otherwise.
@@ -34,6 +35,8 @@ type Env struct {
 	Lock sync.Locker
 	// AwaitScript waits for the end of a slow script, and releases the lock meanwhile.
 	AwaitScript func()
+	// InScript reports whether a slow script is under way.
+	InScript func() bool
 	// Interrupt asks a slow command to stop, and takes the lock once it has.
 	Interrupt func()
 
@@ -74,9 +77,9 @@ type Broker struct {
 // New returns the broker of a standalone node. See Feeds.Enable for cluster mode.
 func New(env Env) *Broker {
 	b := &Broker{}
-	b.Subscribers = Subscribers{lock: env.Lock, pushes: env.Pushes, clients: env.Clients, backlog: &b.backlog}
+	b.Subscribers = Subscribers{lock: env.Lock, pushes: env.Pushes, clients: env.Clients, backlog: &b.backlog, foreign: &b.Feeds.foreign}
 	b.Stream = Stream{env: &env, local: &b.Subscribers, backlog: &b.backlog, replicas: map[*replica]struct{}{}}
-	b.Feeds = Feeds{env: &env, local: &b.Subscribers, open: map[*Feed]struct{}{}}
+	b.Feeds = Feeds{env: &env, local: &b.Subscribers, open: map[*Feed]struct{}{}, unfiltered: map[*Feed]struct{}{}}
 	return b
 }
 
@@ -115,44 +118,47 @@ func (b *Broker) BeginTerm(previous int64) {
 	if previous != 0 {
 		b.backlog = newBacklog(previous)
 	}
+	b.Feeds.foreign = foreignBacklog{before: b.Feeds.recent.count}
 }
 
 // EndTerm is called when the term of an epoch is over. seq and generation are its last Env.Tail.
 func (b *Broker) EndTerm(epoch int64, seq, generation uint64) {
 	b.Stream.end(epoch, seq, generation)
 	b.backlog.drop()
-	b.Feeds.backlog = nil // it may depend on writes that were not committed
+	b.Feeds.endCatchUp()
 }
 
-// DropBacklog stops replaying the term's messages to subscribers and replicas that arrive late.
-func (b *Broker) DropBacklog() { b.backlog.drop() }
+// DropBacklog stops replaying this node's messages, because they may depend on writes that are not committed.
+func (b *Broker) DropBacklog() {
+	b.backlog.drop()
+	b.Feeds.recent.drop()
+}
 
-// ExpireBacklog drops the backlog if its time is over.
+// ExpireBacklog drops the backlogs whose time is over.
 func (b *Broker) ExpireBacklog(now time.Time) {
 	if b.backlog.open() && now.After(b.backlog.until) {
 		b.backlog.drop()
 	}
+	if b.Feeds.foreign.open() && now.After(b.Feeds.foreign.until) {
+		b.Feeds.endCatchUp()
+	}
 }
 
-// Mark is the state of the two backlogs. A unit only appends to them, or drops them.
+// Mark is the state of the messages that are kept. A unit changes none of them in place.
 type Mark struct {
 	backlog backlog
-
-	fed      []fedMessage
-	fedBytes int
-	fedCount uint64
+	recent  recent
 }
 
 // Mark returns the state to which Rewind returns if the unit that begins now is rolled back.
 func (b *Broker) Mark() Mark {
-	return Mark{backlog: b.backlog, fed: b.Feeds.backlog, fedBytes: b.Feeds.backlogBytes, fedCount: b.Feeds.count}
+	return Mark{backlog: b.backlog, recent: b.Feeds.recent}
 }
 
 // Rewind forgets the messages since a mark. The caller discards their pushes.
 func (b *Broker) Rewind(m Mark) {
-	b.backlog = m.backlog
-	b.Feeds.backlog, b.Feeds.backlogBytes, b.Feeds.count = m.fed, m.fedBytes, m.fedCount
+	b.backlog, b.Feeds.recent = m.backlog, m.recent
 	for f := range b.Feeds.open {
-		f.last = min(f.last, m.fedCount)
+		f.last = min(f.last, m.recent.count)
 	}
 }

@@ -16,16 +16,16 @@ func TestRewindMessages(t *testing.T) {
 	publish := func(size int) {
 		text := make([]byte, size)
 		b.backlog.keep(message{text: text})
-		b.Feeds.keep(fedMessage{text: text})
-		to.last = b.Feeds.count
+		b.Feeds.recent.keep(fedMessage{text: text})
+		to.last = b.Feeds.recent.count
 	}
 	publish(1)
 	mark := b.Mark()
 	publish(2)
 	publish(backlogBytes)
 	b.Rewind(mark)
-	if len(b.backlog.messages) != 1 || len(b.Feeds.backlog) != 1 || b.Feeds.count != 1 || to.last != 1 {
-		t.Errorf("the backlogs are %+v and %+v, and the feed is at %d", b.backlog, b.Feeds.backlog, to.last)
+	if len(b.backlog.messages) != 1 || len(b.Feeds.recent.messages) != 1 || b.Feeds.recent.count != 1 || to.last != 1 {
+		t.Errorf("the backlogs are %+v and %+v, and the feed is at %d", b.backlog, b.Feeds.recent.messages, to.last)
 	}
 }
 

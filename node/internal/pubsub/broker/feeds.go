@@ -1,7 +1,6 @@
 package broker
 
 import (
-	"bytes"
 	"errors"
 	"time"
 
@@ -9,10 +8,6 @@ import (
 	"github.com/redoubtdb/redoubt/node/internal/pubsub/feed"
 	"github.com/redoubtdb/redoubt/node/internal/pubsub/push"
 )
-
-// feedBacklogBytes bounds the first messages of the process, which are kept for backlogTime, for nodes that
-// learn of it late.
-const feedBacklogBytes = 1 << 20
 
 var errFeedsEnded = errors.New("node: shutting down")
 
@@ -22,30 +17,33 @@ type Feeds struct {
 	env   *Env
 	local *Subscribers
 
-	hub    *feed.Hub // nil: not in cluster mode
-	open   map[*Feed]struct{}
-	topics pubsub.Table[*Feed]
-	count  uint64 // of messages published here
-	ended  bool
+	hub        *feed.Hub // nil: not in cluster mode
+	open       map[*Feed]struct{}
+	unfiltered map[*Feed]struct{} // those that are due every message
+	topics     pubsub.Table[*Feed]
+	ended      bool
 
-	backlog      []fedMessage // nil with count > 0: dropped
-	backlogBytes int
-	backlogUntil time.Time
+	recent      recent
+	replayUntil time.Time // until when nodes that learn of this one late get its first messages
+	resendUntil time.Time // see expectResend
+	foreign     foreignBacklog
 }
 
-type fedMessage struct {
-	channel, text []byte
-	streamed      bool // to the shard's replicas
+// FeedRequest is what a node sends to ask for a feed.
+type FeedRequest struct {
+	SameShard bool
+	Numbered  bool // it understands the numbers of messages
 }
 
 // Feed sends the messages that are published here to one other node.
 type Feed struct {
-	feeds     *Feeds
-	conn      push.Conn
-	sameShard bool
-	started   bool
-	last      uint64 // the number of the last message that it was sent
-	closed    chan struct{}
+	FeedRequest
+	feeds   *Feeds
+	conn    push.Conn
+	late    bool // it was opened after Feeds.End
+	started bool
+	last    uint64 // the number of the last message that it was sent
+	closed  chan struct{}
 }
 
 // Enable makes PUBLISH and subscriptions reach the whole cluster. It must be called before any client is served,
@@ -76,17 +74,29 @@ func (f *Feeds) Progressed() {
 }
 
 // Receive delivers a message that was published on another node. The lock is not held.
-func (f *Feeds) Receive(channel, text []byte) {
+func (f *Feeds) Receive(d feed.Delivery) {
 	f.env.lockBetweenUnits()
 	defer f.env.Lock.Unlock()
-	f.local.deliver(message{kind: pubsub.Channel, channel: channel, text: text})
-	f.env.SendPushes()
+	m := message{kind: pubsub.Channel, channel: d.Channel, text: d.Text}
+	current, moving := d.Accept()
+	if moving {
+		f.keepForeign(m)
+	}
+	if current {
+		f.local.deliver(m)
+		f.env.SendPushes()
+	}
 }
 
 // Missed closes the subscribers of channels and patterns. The lock is not held.
 func (f *Feeds) Missed() {
 	f.env.lockBetweenUnits()
 	defer f.env.Lock.Unlock()
+	f.closeSubscribers()
+	f.endCatchUp()
+}
+
+func (f *Feeds) closeSubscribers() {
 	f.local.closeIf(func(c Subscriber) bool { return f.local.countGlobal(c) > 0 })
 }
 
@@ -99,59 +109,73 @@ func (f *Feeds) send(channel, text []byte) error {
 		return errFeedsEnded
 	}
 	m := fedMessage{channel, text, f.env.Primary()}
-	f.keep(m)
-	var record []byte
+	f.recent.keep(m)
+	number := f.recent.count
+	if number == 1 {
+		f.replayUntil = time.Now().Add(backlogTime)
+	}
+
+	var plain, numbered []byte
 	f.match(m, func(to *Feed) {
-		if to.started && to.last != f.count {
-			if to.last = f.count; record == nil {
-				record = streamRecord(feed.Message, channel, text)
-			}
-			f.env.Pushes.Add(to.conn, record)
+		if !to.started || to.last == number {
+			return
 		}
+		to.last = number
+		record := &plain
+		if to.Numbered {
+			record = &numbered
+		}
+		if *record == nil {
+			*record = streamRecord(to.kind(feed.Message, number), channel, text)
+		}
+		f.env.Pushes.Add(to.conn, *record)
 	})
+	if f.recent.untold >= positionEvery {
+		f.tellPosition()
+	}
 	return nil
 }
 
-// match calls fn for each topic of a feed that is due a message.
+// tellPosition tells the feeds that they have had their messages up to the last one.
+func (f *Feeds) tellPosition() {
+	f.recent.untold = 0
+	record := streamRecord(feed.Numbered(feed.Reached, f.recent.count), nil, nil)
+	for to := range f.open {
+		if to.started && to.Numbered {
+			f.env.Pushes.Add(to.conn, record)
+		}
+	}
+}
+
+// match calls fn at least once for each feed that is due a message.
 func (f *Feeds) match(m fedMessage, fn func(*Feed)) {
 	due := func(to *Feed) {
-		if !m.streamed || !to.sameShard {
+		if !m.streamed || !to.SameShard {
 			fn(to)
 		}
 	}
 	f.topics.EachListener(pubsub.Channel, m.channel, due)
 	f.topics.EachPattern(m.channel, func(_ string, to *Feed) { due(to) })
-}
-
-// keep counts a message and adds it to the backlog, or drops the backlog.
-func (f *Feeds) keep(m fedMessage) {
-	if f.count++; f.count == 1 {
-		f.backlogUntil = time.Now().Add(backlogTime)
-	} else if f.backlog == nil {
-		return
+	for to := range f.unfiltered {
+		due(to)
 	}
-	if f.backlogBytes += backlogOverhead + len(m.channel) + len(m.text); f.backlogBytes > feedBacklogBytes || time.Now().After(f.backlogUntil) {
-		f.backlog = nil
-		return
-	}
-	m.channel, m.text = bytes.Clone(m.channel), bytes.Clone(m.text)
-	f.backlog = append(f.backlog, m)
 }
 
 // Open starts a feed to c, which must be closed. It returns nil if the node offers none. The lock is not held.
-func (f *Feeds) Open(c push.Conn, sameShard bool) *Feed {
+func (f *Feeds) Open(c push.Conn, req FeedRequest) *Feed {
 	f.env.Lock.Lock()
 	defer f.env.Lock.Unlock()
-	if f.hub == nil || f.ended {
+	if f.hub == nil || f.ended && !req.Numbered {
 		return nil
 	}
-	to := &Feed{feeds: f, conn: c, sameShard: sameShard, closed: make(chan struct{})}
+	to := &Feed{FeedRequest: req, feeds: f, conn: c, late: f.ended, closed: make(chan struct{})}
 	f.open[to] = struct{}{}
 	return to
 }
 
 // End tells the other nodes that they have had every message of this process, and waits at most d for them to
-// close their feeds. From then on, PUBLISH closes its connection. The lock is not held.
+// close their feeds. From then on, PUBLISH closes its connection. It waits for up to resendFor more if a new primary may
+// still ask for messages. The lock is not held.
 func (f *Feeds) End(d time.Duration) {
 	if f.hub == nil {
 		return
@@ -161,12 +185,24 @@ func (f *Feeds) End(d time.Duration) {
 	f.ended = true
 	for to := range f.open {
 		open = append(open, to)
-		to.conn.Push(streamRecord(feed.End, nil, nil), 0, 0)
+		to.end()
 	}
 	f.env.Lock.Unlock()
+	awaitClosed(open, d)
+
+	f.env.Lock.Lock()
+	linger := time.Until(f.resendUntil)
+	if linger > 0 {
+		f.closeSubscribers() // so that they subscribe elsewhere meanwhile
+	}
+	f.env.Lock.Unlock()
+	time.Sleep(linger)
+}
+
+func awaitClosed(feeds []*Feed, d time.Duration) {
 	timeout := time.NewTimer(d)
 	defer timeout.Stop()
-	for _, to := range open {
+	for _, to := range feeds {
 		select {
 		case <-to.closed:
 		case <-timeout.C:
@@ -175,8 +211,21 @@ func (f *Feeds) End(d time.Duration) {
 	}
 }
 
-// Handle executes a request of the other node. Only the first Sync waits for a slow script. The lock is not held.
-func (f *Feed) Handle(r feed.Request) {
+// kind is the kind of a record, with the number if the other node understands that.
+func (f *Feed) kind(kind string, number uint64) string {
+	if !f.Numbered {
+		return kind
+	}
+	return feed.Numbered(kind, number)
+}
+
+func (f *Feed) end() {
+	f.conn.Push(streamRecord(f.kind(feed.End, f.feeds.recent.count), nil, nil), 0, 0)
+}
+
+// Handle executes a request of the other node. After an error the feed must be closed. Only a Sync that repeats messages
+// waits for a slow script. The lock is not held.
+func (f *Feed) Handle(r feed.Request) error {
 	all := f.feeds
 	all.env.Lock.Lock()
 	defer all.env.Lock.Unlock()
@@ -185,29 +234,73 @@ func (f *Feed) Handle(r feed.Request) {
 		topics.Subscribe(f, r.Topic.Kind, r.Topic.Name)
 	case r.Op == feed.Unsubscribe:
 		topics.Unsubscribe(f, r.Topic.Kind, r.Topic.Name)
+		all.expectResend()
+	case f.late && !r.Resend:
+		return errFeedsEnded
 	default:
-		complete := f.started || !r.Replay || f.replay()
-		f.started = true
-		f.conn.Push(streamRecord(feed.Synced, feed.Flag(complete), nil), 0, 0)
+		f.sync(r)
+	}
+	return nil
+}
+
+func (f *Feed) sync(r feed.Request) {
+	all := f.feeds
+	replay := r.Replay && !f.started
+	if replay || r.Resend {
+		all.env.AwaitScript() // its messages are kept before its writes are in the log
+	}
+	complete := !replay || f.replay()
+	var resent []byte
+	if r.Resend {
+		resent = feed.Flag(!(r.Replay && r.After == 0 && all.replayExpired()) && f.resend(r.After))
+	}
+
+	f.started = true
+	delete(all.unfiltered, f)
+	if r.All {
+		all.unfiltered[f] = struct{}{}
+	}
+
+	kind := f.kind(feed.Synced, all.recent.count)
+	if all.env.InScript() {
+		kind = feed.Synced // the script's messages have numbers, but are not sent yet
+	}
+	f.conn.Push(streamRecord(kind, feed.Flag(complete), resent), 0, 0)
+	if f.late {
+		f.end()
 	}
 }
 
-// replay sends the backlog, and reports whether that has every message of the process.
+// replayExpired reports whether the first messages of the process are too old for a node that has not known it.
+func (f *Feeds) replayExpired() bool { return f.recent.count > 0 && time.Now().After(f.replayUntil) }
+
+// replay sends the matching messages since the start of the process, and reports whether it has them all.
 func (f *Feed) replay() bool {
 	all := f.feeds
-	all.env.AwaitScript() // its messages are in the backlog before its writes are in the log
-	if time.Now().After(all.backlogUntil) {
-		all.backlog = nil
+	messages, complete := all.recent.after(0)
+	if !complete || all.replayExpired() {
+		return false
 	}
-	for _, m := range all.backlog {
+	for i, m := range messages {
 		due := false
 		all.match(m, func(to *Feed) { due = due || to == f })
 		if due {
-			all.env.Pushes.Add(f.conn, streamRecord(feed.Message, m.channel, m.text))
+			all.env.Pushes.Add(f.conn, streamRecord(f.kind(feed.Message, uint64(i+1)), m.channel, m.text))
 		}
 	}
 	all.env.SendPushes()
-	return uint64(len(all.backlog)) == all.count
+	return true
+}
+
+// resend sends every message after a number, and reports whether it has them all.
+func (f *Feed) resend(after uint64) bool {
+	all := f.feeds
+	messages, complete := all.recent.after(after)
+	for _, m := range messages {
+		all.env.Pushes.Add(f.conn, streamRecord(feed.Resent, m.channel, m.text))
+	}
+	all.env.SendPushes()
+	return complete
 }
 
 // Close forgets a feed whose connection has ended. The lock is not held.
@@ -215,7 +308,11 @@ func (f *Feed) Close() {
 	all := f.feeds
 	for done := false; !done; {
 		all.env.Lock.Lock()
+		if !all.ended && all.topics.Listens(f) {
+			all.expectResend()
+		}
 		delete(all.open, f)
+		delete(all.unfiltered, f)
 		done = all.topics.Forget(f, forgetAtOnce)
 		all.env.Lock.Unlock()
 	}

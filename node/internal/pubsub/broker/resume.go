@@ -2,9 +2,11 @@ package broker
 
 import (
 	"errors"
+	"slices"
 
 	"github.com/redoubtdb/redoubt/node/acl"
 	"github.com/redoubtdb/redoubt/node/internal/pubsub"
+	"github.com/redoubtdb/redoubt/node/internal/pubsub/feed"
 )
 
 // Subscriptions are those of a client that moves to the next primary. Nodes exchange them as JSON.
@@ -13,12 +15,18 @@ type Subscriptions struct {
 	// Through is the epoch up to whose end the client has been sent every message.
 	Through int64  `json:"through"`
 	Notify  string `json:"notify,omitempty"` // notify-keyspace-events
+	// Positions, in cluster mode, are how far the client has come in the messages of each node. Older nodes ignore
+	// them, and close the client.
+	Positions []feed.Position `json:"positions,omitempty"`
 }
 
 // Detach removes and returns the subscriptions of c, after the last message of an epoch. c stays in pub/sub mode.
-// notify is this node's notify-keyspace-events.
-func (s *Subscribers) Detach(c Subscriber, epoch int64, notify string) *Subscriptions {
+// notify is this node's notify-keyspace-events. positions are those of Feeds.Positions, or nil.
+func (s *Subscribers) Detach(c Subscriber, epoch int64, notify string, positions []feed.Position) *Subscriptions {
 	subs := &Subscriptions{Through: epoch, Notify: notify}
+	if s.countGlobal(c) > 0 {
+		subs.Positions = positions
+	}
 	for _, k := range kinds {
 		var names [][]byte
 		for _, name := range s.table.Of(c, k) {
@@ -30,17 +38,23 @@ func (s *Subscribers) Detach(c Subscriber, epoch int64, notify string) *Subscrip
 	return subs
 }
 
-// WithinShard reports whether only this shard's primary can have published for subs since they were detached. In cluster
-// mode Resume needs that, because the backlog has no messages of other nodes.
-func (s *Subscribers) WithinShard(subs *Subscriptions, owns func(channel []byte) bool) bool {
+// Complete reports whether this node has all messages that were published for subs in the cluster since they were
+// detached. In cluster mode Resume needs that. owns reports whether a shard channel belongs to this shard.
+func (b *Broker) Complete(subs *Subscriptions, owns func(channel []byte) bool) bool {
 	for k, names := range subs.Names {
-		for _, name := range names {
-			if pubsub.Kind(k) != pubsub.Shard || !owns(name) {
+		switch {
+		case len(names) == 0:
+		case pubsub.Kind(k) != pubsub.Shard:
+			if !b.Feeds.caughtUp(subs) {
 				return false
 			}
+		case b.backlog.slotsLeft: // they may have come back
+			return false
+		case slices.ContainsFunc(names, func(name []byte) bool { return !owns(name) }):
+			return false
 		}
 	}
-	return !s.backlog.slotsLeft // they may have come back
+	return true
 }
 
 // Resume gives c, which is logged in as u, the subscriptions that the previous primary has detached, and queues the
@@ -64,6 +78,11 @@ func (s *Subscribers) Resume(c Subscriber, u *acl.User, subs *Subscriptions, not
 	if s.update(c); !s.Permitted(c, u) {
 		s.UnsubscribeAll(c)
 		return ErrChannelDenied
+	}
+	if len(subs.Positions) > 0 {
+		for _, m := range s.foreign.messages {
+			m.deliver(&own, s.pushes)
+		}
 	}
 	for _, m := range s.backlog.messages {
 		m.deliver(&own, s.pushes)

@@ -35,6 +35,7 @@ type Subscribers struct {
 	pushes  *push.Queue
 	clients iter.Seq[Subscriber]
 	backlog *backlog
+	foreign *foreignBacklog
 	table   pubsub.Table[Subscriber]
 }
 

@@ -23,9 +23,10 @@ const (
 
 // Peer is a process of another node.
 type Peer struct {
-	ID, Addr  string
-	Key       string // identifies the process, see package channel
-	SameShard bool
+	ID        string `json:"id"`
+	Addr      string `json:"addr"`
+	Key       string `json:"key"` // identifies the process, see package channel
+	SameShard bool   `json:"same_shard,omitempty"`
 }
 
 // Conn is a connection to a peer, such as a net.Conn.
@@ -36,10 +37,12 @@ type Conn interface {
 
 // Config is what a Hub needs. The functions are called from several goroutines, and may call the Hub.
 type Config struct {
+	// Self is this process, as the other nodes of its shard see it. It must not call the Hub.
+	Self func() Peer
 	// Dial opens a feed. Its error wraps ErrGone if the peer's process is known to be dead.
 	Dial func(context.Context, Peer) (Conn, error)
-	// Deliver sends a message to the node's subscribers. It must not keep the slices.
-	Deliver func(from Peer, channel, text []byte)
+	// Deliver sends a message to the node's subscribers. It calls Delivery.Accept.
+	Deliver func(from Peer, d Delivery)
 	// Missed reports that the current subscribers may have missed a message.
 	Missed func()
 	// Progress reports that Want, which has returned false, may succeed now.
@@ -64,6 +67,9 @@ type Hub struct {
 	active  bool             // there is a link to every peer
 	idle    time.Time        // when the last topic was removed
 	waiting bool             // Want has returned false since the last Progress
+
+	departing int      // removed links that are yet to report missed messages
+	catchUp   *catchUp // nil: there is none
 }
 
 // NewHub returns a hub without peers or topics. It does nothing until Run.
@@ -94,10 +100,22 @@ func (h *Hub) SetPeers(peers []Peer) {
 func (h *Hub) linkPeers(late bool) {
 	for key, p := range h.peers {
 		if h.links[key] == nil {
-			h.links[key] = &link{hub: h, peer: p, replay: late, wake: make(chan struct{}, 1)}
+			h.link(p, late)
 		}
 	}
 	signal(h.changed)
+}
+
+// link adds a link, or replaces one that has ended.
+func (h *Hub) link(p Peer, late bool) {
+	if old := h.links[p.Key]; old != nil {
+		old.stop(nil)
+	}
+	l := &link{hub: h, peer: p, replay: late, wake: make(chan struct{}, 1)}
+	h.links[p.Key] = l
+	if h.catchUp != nil {
+		h.catchUp.behind[l] = gap{}
+	}
 }
 
 // Want requests topics for a subscription that is about to be executed, and reports whether every reachable peer has
@@ -121,6 +139,7 @@ func (h *Hub) Want(topics []Topic) bool {
 	}
 	for _, l := range h.links {
 		l.overtaken = l.overtaken || l.down
+		l.gapless = l.gapless && !l.down
 	}
 	return true
 }
@@ -218,6 +237,10 @@ func (h *Hub) sweep(ctx context.Context, running *sync.WaitGroup) bool {
 		case l.left.IsZero():
 			l.left = now
 		case now.Sub(l.left) >= departureGrace:
+			if !l.stopped {
+				l.departing = true
+				h.departing++
+			}
 			l.stop(errLeft)
 			delete(h.links, key)
 		}
@@ -235,6 +258,12 @@ func (h *Hub) update(change func()) {
 	if waiting {
 		h.cfg.Progress()
 	}
+}
+
+func (h *Hub) locked(change func()) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	change()
 }
 
 func signal(c chan<- struct{}) {

@@ -50,7 +50,7 @@ func TestReplayReachesNoLaterSubscriber(t *testing.T) {
 					}
 					return own, nil
 				},
-				Deliver: func(_ Peer, _, text []byte) { events <- string(text) },
+				Deliver: func(_ Peer, d Delivery) { events <- string(d.Text) },
 				Missed:  func() { events <- "closed" }, Progress: func() {}, Logger: slog.New(slog.DiscardHandler),
 			})
 			running.Go(func() { h.Run(ctx) })

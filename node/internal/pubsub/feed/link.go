@@ -36,6 +36,17 @@ type link struct {
 	overtaken bool           // one has not waited, so a replay may have messages from before it
 	left      time.Time      // since when it is not among the peers
 	stop      context.CancelCauseFunc
+	stopped   bool // run has returned
+	departing bool // it counts in Hub.departing
+	ended     bool // the peer has sent End
+	dead      bool // its process has exited, and cannot have published for a current subscriber
+
+	// The position in the peer's messages, also guarded by the hub's lock.
+	numbered   bool // the peer numbers them
+	position   uint64
+	positioned bool     // position is known
+	gapless    bool     // the subscribers have had all their messages up to it
+	resending  *catchUp // for which the peer was last asked to resend
 
 	// Owned by run once it has started.
 	replay bool // messages from before the first connection are needed
@@ -59,13 +70,25 @@ func (l *link) note(t Topic, added bool) {
 
 func (l *link) run(ctx context.Context) {
 	h := l.hub
-	defer h.update(func() { l.down = true })
+	defer h.update(func() {
+		l.down, l.stopped = true, true
+		if l.departing {
+			h.departing--
+		}
+	})
 	for b := (backoff.Backoff{Most: time.Second}); ; {
 		fed, err := l.connect(ctx)
-		// After a break, subscriptions wait for one more attempt.
-		h.update(func() { l.changes, l.confirmed, l.down = nil, 0, !fed })
+		shutDown, again := errors.Is(err, errEnded), false
+		h.update(func() {
+			l.dead = errors.Is(err, ErrGone) && !l.blind
+			again = l.noteEnd(shutDown)
+			// After a break, subscriptions wait for one more attempt.
+			l.changes, l.confirmed, l.down = nil, 0, !fed
+		})
 		switch {
-		case errors.Is(err, errEnded):
+		case again:
+			continue
+		case shutDown:
 			return
 		case ctx.Err() != nil:
 			if context.Cause(ctx) == errLeft && (fed || l.blind) {
@@ -120,16 +143,17 @@ func (l *link) request(ctx context.Context, nc Conn, synced <-chan bool) (fed bo
 	h := l.hub
 	h.update(func() {
 		l.changes, l.down = make(map[Topic]bool, len(h.topics)), false
+		l.gapless, l.resending = false, nil
 		for t := range h.topics {
 			l.changes[t] = true
 		}
 	})
 	for {
 		h.mu.Lock()
-		changes, version := l.changes, h.version
+		changes, version, sync := l.changes, h.version, l.nextSync()
 		l.changes = map[Topic]bool{}
 		h.mu.Unlock()
-		complete, err := exchange(ctx, nc, changes, l.replay, synced)
+		complete, err := exchange(ctx, nc, changes, sync, synced)
 		if err != nil {
 			return fed, err
 		}
@@ -137,7 +161,7 @@ func (l *link) request(ctx context.Context, nc Conn, synced <-chan bool) (fed bo
 			l.missed(errors.New("its feed was opened late"))
 		}
 		fed, l.fed, l.replay, l.lapsed, l.blind = true, true, false, false, false
-		h.update(func() { l.confirmed = version })
+		h.update(func() { l.confirmed, l.gapless = version, true })
 		select {
 		case <-l.wake:
 		case <-ctx.Done():
@@ -147,7 +171,7 @@ func (l *link) request(ctx context.Context, nc Conn, synced <-chan bool) (fed bo
 }
 
 // exchange sends changes and waits for their confirmation.
-func exchange(ctx context.Context, nc Conn, changes map[Topic]bool, replay bool, synced <-chan bool) (complete bool, err error) {
+func exchange(ctx context.Context, nc Conn, changes map[Topic]bool, sync Request, synced <-chan bool) (complete bool, err error) {
 	var w resp.Writer
 	for t, added := range changes {
 		r := Request{Op: Unsubscribe, Topic: t}
@@ -156,7 +180,7 @@ func exchange(ctx context.Context, nc Conn, changes map[Topic]bool, replay bool,
 		}
 		r.write(&w)
 	}
-	Request{Op: Sync, Replay: replay}.write(&w)
+	sync.write(&w)
 	timeout := time.NewTimer(confirmWithin)
 	defer timeout.Stop()
 	if err := nc.SetWriteDeadline(time.Now().Add(confirmWithin)); err != nil {
@@ -171,6 +195,9 @@ func exchange(ctx context.Context, nc Conn, changes map[Topic]bool, replay bool,
 	case <-timeout.C:
 		return false, errUnconfirmed
 	case <-ctx.Done():
+		if len(synced) > 0 { // End has followed at once
+			return <-synced, nil
+		}
 		return false, ctx.Err()
 	}
 }
@@ -190,24 +217,34 @@ func (l *link) receive(nc Conn, synced chan<- bool) error {
 		record, ok, err := rd.Next()
 		switch {
 		case err != nil:
+			return err
 		case !ok:
-			err = rd.Fill(nc)
+			if err := rd.Fill(nc); err != nil {
+				return err
+			}
+			continue
 		case len(record) != 4:
-			err = fmt.Errorf("feed: invalid record of %d words", len(record))
-		case string(record[1]) == Message && replaying && l.isOvertaken():
+			return fmt.Errorf("feed: invalid record of %d words", len(record))
+		}
+
+		switch kind, number, numbered := parseKind(record[1]); {
+		case kind == Message && replaying && l.isOvertaken():
 			complete = false // a subscriber may have had it from another node
-		case string(record[1]) == Message:
-			l.hub.cfg.Deliver(l.peer, record[2], record[3])
-		case string(record[1]) == Synced && len(synced) == 0:
+		case kind == Message, kind == Resent:
+			l.hub.cfg.Deliver(l.peer, Delivery{Channel: record[2], Text: record[3], link: l, number: number, resent: kind == Resent})
+		case kind == Synced && len(synced) == 0:
+			l.hub.locked(func() { l.noteSynced(number, numbered, string(record[3]) == "1") })
 			synced <- complete && string(record[2]) == "1"
 			replaying, complete = false, true
-		case string(record[1]) == End:
-			err = errEnded
+		case kind == Reached && numbered:
+			l.hub.locked(func() { l.reach(number) })
+		case kind == End:
+			if numbered {
+				l.hub.locked(func() { l.reach(number) })
+			}
+			return errEnded
 		default:
-			err = fmt.Errorf("feed: unexpected record %q", record[1])
-		}
-		if err != nil {
-			return err
+			return fmt.Errorf("feed: unexpected record %q", record[1])
 		}
 	}
 }

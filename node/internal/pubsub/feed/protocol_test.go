@@ -8,7 +8,7 @@ import (
 )
 
 func FuzzParseRequest(f *testing.F) {
-	for _, text := range []string{"+ 0 news", "- 1 n*", "? 1", "+ 0", "", "x 1 y"} {
+	for _, text := range []string{"+ 0 news", "- 1 n*", "? 1", "? 0 1 17", "? 0 1 ", "+ 0", "", "x 1 y"} {
 		f.Add([]byte(text))
 	}
 	f.Fuzz(func(t *testing.T, text []byte) {
