@@ -1,6 +1,7 @@
 package clients
 
 import (
+	"fmt"
 	"os/exec"
 	"path/filepath"
 	"slices"
@@ -106,5 +107,19 @@ func continueWithoutErrors(t *testing.T, apps []*app, event string, except ...st
 			t.Errorf("%s: %s saw the errors %q", event, a.library, f.errors)
 		}
 		a.fresh()
+	}
+}
+
+// Redisson's locks and topics subscribe, and their calls throw if that connection is closed.
+func TestRedissonThroughASidecarWithShards(t *testing.T) {
+	testenv.Exhaustive(t)
+	programs := slices.DeleteFunc(javaPrograms(t), func(p testenv.Command) bool { return p.Name != "Redisson" })
+	c := startSidecarCluster(t)
+	apps := startPrograms(t, programs, settings{endpoint: endpoint{"127.0.0.1", c.sidecar.Port}, ClusterMode: true, Username: username, Password: password})
+	for shard := range 3 {
+		c.Run("failover", "--shard", strconv.Itoa(shard))
+		continueWithoutErrors(t, apps, fmt.Sprint("planned failover of shard ", shard))
+		c.restartShard(shard)
+		continueWithoutErrors(t, apps, fmt.Sprint("restart of shard ", shard))
 	}
 }
