@@ -229,3 +229,26 @@ func TestRelayedSubscriberThatMayHaveMissedAMessageIsClosed(t *testing.T) {
 		})
 	}
 }
+
+// A node that has shut down waits for a new primary to fetch its messages. Its own clients must not wait with it.
+func TestNodeThatOnlyResendsServesNoClient(t *testing.T) {
+	simulate(t, func(t *testing.T, s simulated) {
+		c := startTwoShards(s)
+		c.subscribe("SUBSCRIBE news")
+		c.failOver("a", "b")
+		a := c.nodes["a"]
+		own := talk(t, a)
+		stopped := make(chan struct{})
+		go func() { defer close(stopped); c.stop["a"]() }()
+		own.Gone()
+		if got := s.ask(a, "PING"); got != "" {
+			t.Errorf("a new client got %q", got)
+		}
+		select {
+		case <-stopped:
+			t.Error("the node has not waited")
+		default:
+			<-stopped
+		}
+	})
+}

@@ -129,6 +129,9 @@ func (s *Server) portableID() int64 {
 // bytes that it has sent, and then whom it brings.
 func (c *conn) meet() error {
 	if c.srv.nodes.Accepting == nil || c.early != nil || c.forwarded || c.tls() != nil || !c.rd.StartsWith(channel.RecordHandshake) {
+		if c.srv.onlyFeeds.Load() {
+			return net.ErrClosed
+		}
 		return nil
 	}
 	c.alone()
@@ -162,6 +165,9 @@ func (c *conn) receivePassed(t *tlsConn) error {
 
 // servePassed answers the request with which a connection of the channel begins.
 func (c *conn) servePassed(t *tlsConn, p channel.Passed) error {
+	if c.srv.onlyFeeds.Load() && !p.Feed {
+		return net.ErrClosed
+	}
 	if err := t.SetDeadline(time.Now().Add(c.srv.handshake)); err != nil {
 		return err
 	}

@@ -40,6 +40,8 @@ type Server struct {
 	screener    *screener
 	sharedLinks atomic.Int64
 
+	onlyFeeds atomic.Bool // see ServeOnlyFeeds
+
 	memory  *flow.Budget
 	evictor evictor
 	moving  atomic.Bool   // see MoveOn

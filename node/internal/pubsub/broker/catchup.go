@@ -34,6 +34,16 @@ func (f *Feeds) Positions() []feed.Position {
 // expectResend delays a shutdown, because subscribers may be on their way to a node that will ask for this node's messages.
 func (f *Feeds) expectResend() { f.resendUntil = time.Now().Add(resendFor) }
 
+// ResendTime returns for how long a new primary may still ask for this node's messages, after End. The lock is not held.
+func (f *Feeds) ResendTime() time.Duration {
+	if f.hub == nil {
+		return 0
+	}
+	f.env.Lock.Lock()
+	defer f.env.Lock.Unlock()
+	return max(time.Until(f.resendUntil), 0)
+}
+
 // CatchUp fetches the messages of other nodes that subs have missed, and blocks for a few seconds at most.
 // Broker.Complete tells whether that has worked. The lock is not held.
 func (f *Feeds) CatchUp(subs *Subscriptions) {

@@ -92,12 +92,8 @@ func (f *Feeds) Receive(d feed.Delivery) {
 func (f *Feeds) Missed() {
 	f.env.lockBetweenUnits()
 	defer f.env.Lock.Unlock()
-	f.closeSubscribers()
-	f.endCatchUp()
-}
-
-func (f *Feeds) closeSubscribers() {
 	f.local.closeIf(func(c Subscriber) bool { return f.local.countGlobal(c) > 0 })
+	f.endCatchUp()
 }
 
 // send queues a published message for the nodes that have subscribers for it. It fails after End.
@@ -174,8 +170,7 @@ func (f *Feeds) Open(c push.Conn, req FeedRequest) *Feed {
 }
 
 // End tells the other nodes that they have had every message of this process, and waits at most d for them to
-// close their feeds. From then on, PUBLISH closes its connection. It waits for up to resendFor more if a new primary may
-// still ask for messages. The lock is not held.
+// close their feeds. From then on, PUBLISH closes its connection. The lock is not held.
 func (f *Feeds) End(d time.Duration) {
 	if f.hub == nil {
 		return
@@ -188,21 +183,9 @@ func (f *Feeds) End(d time.Duration) {
 		to.end()
 	}
 	f.env.Lock.Unlock()
-	awaitClosed(open, d)
-
-	f.env.Lock.Lock()
-	linger := time.Until(f.resendUntil)
-	if linger > 0 {
-		f.closeSubscribers() // so that they subscribe elsewhere meanwhile
-	}
-	f.env.Lock.Unlock()
-	time.Sleep(linger)
-}
-
-func awaitClosed(feeds []*Feed, d time.Duration) {
 	timeout := time.NewTimer(d)
 	defer timeout.Stop()
-	for _, to := range feeds {
+	for _, to := range open {
 		select {
 		case <-to.closed:
 		case <-timeout.C:
