@@ -108,7 +108,8 @@ func (h *Hub) CatchUp(positions []Position) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.idle, h.catchUp = time.Now(), nil
-	if !h.active {
+	wasActive := h.active
+	if !wasActive {
 		h.active = true
 		h.linkPeers(false)
 	}
@@ -119,7 +120,7 @@ func (h *Hub) CatchUp(positions []Position) {
 		// A process that shuts down has left the peers and ended its feeds, but still resends for a moment.
 		l := h.links[p.Key]
 		if p.Key != self.Key && !p.Ended && (l == nil || l.ended && !l.isAt(p.Number)) {
-			h.link(p.Peer, false)
+			h.link(p.Peer, wasActive && l == nil) // current subscribers need the first messages of a new process
 		}
 	}
 
