@@ -91,6 +91,11 @@ func resumeAcrossVersions(t *testing.T, old string, oldKeeps bool) {
 				step.fail(step.to)
 				c.restore(&balancer{})
 				counter.Expect([2]string{"INCR n", fmt.Sprint(":", i+1)})
+				job := numberedJob(1) // large enough that a node asks for its acknowledgement
+				counter.Expect([2]string{"RPUSH q " + job, ":1"})
+				if got := counter.Get("LPOP q"); got != job {
+					t.Errorf("step %d: popped %.20q", i, got)
+				}
 				for _, client := range []*cachingClient{reader, writer} { // rueidis retries a read on a new connection
 					must(t, client.Do(t.Context(), client.B().Exists().Key("k").Build()).Error())
 				}
