@@ -13,7 +13,7 @@ import (
 const Patience = 2 * time.Second
 
 // Holders follows the large records of a Set on the primary, and decides when their replies are freed. It does no I/O.
-// Only Due and the methods of Receipt are safe for concurrent use.
+// Only Due, Full and the methods of Receipt are safe for concurrent use.
 //
 // A record counts toward the budget until its relay acknowledges it, or until it is overdue. While the budget is Full, the
 // caller lets writes with a large reply wait. An overdue record keeps its replies until the Set exceeds MaxMemory.
@@ -23,6 +23,7 @@ type Holders struct {
 	byID    map[uint64]*list.Element
 	oldest  list.List // of *holder, by when they last made progress
 
+	full    atomic.Bool
 	pressed atomic.Bool // half of the budget is used
 	due     chan struct{}
 }
@@ -64,7 +65,7 @@ func (r *Receipt) Ack(out uint64) {
 	}
 }
 
-// NewHolders takes a budget in bytes, of at most DefaultBudget.
+// NewHolders takes a budget in bytes. Above DefaultBudget, Trim may drop replies that are not overdue.
 func NewHolders(budget int) *Holders {
 	return &Holders{budget: budget, byID: map[uint64]*list.Element{}, due: make(chan struct{}, 1)}
 }
@@ -83,7 +84,7 @@ func (hs *Holders) signal() {
 }
 
 // Full reports whether the budget is used up.
-func (hs *Holders) Full() bool { return hs.counted >= hs.budget }
+func (hs *Holders) Full() bool { return hs.full.Load() }
 
 // Overdue reports whether a connection has stopped acknowledging. To make it wait would gain nothing: its client may
 // be sending a whole pipeline before it reads.
@@ -221,5 +222,6 @@ func (hs *Holders) remove(e *list.Element) {
 
 func (hs *Holders) count(bytes int) {
 	hs.counted += bytes
+	hs.full.Store(hs.counted >= hs.budget)
 	hs.pressed.Store(2*hs.counted >= hs.budget)
 }

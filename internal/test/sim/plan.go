@@ -20,6 +20,8 @@ type plan struct {
 	workloads []string
 	steps     []step
 
+	replyBudget int // bytes of stored replies; 0: the default
+
 	shards  int      // at the start; 0: one standalone shard, and no resharding
 	nodes   int      // of each of those shards
 	etcds   []string // additional ones; a fault of etcd hits that of its shard
@@ -48,6 +50,9 @@ func (p plan) String() string {
 	if p.defrag {
 		text += ", defragmentation forced"
 	}
+	if p.replyBudget > 0 {
+		text += ", one stored reply at a time"
+	}
 	if p.shards > 0 {
 		text += fmt.Sprintf(", %d shards of %d nodes on %d etcd clusters", p.shards, p.nodes, 1+len(p.etcds))
 	}
@@ -74,6 +79,9 @@ func drawPlan(seed uint64) plan {
 	r := rand.New(rand.NewPCG(seed, 0))
 	// The ledger reads every write back. The probe measures outages, at a thousand writes a second.
 	p := plan{seed: seed, encrypted: r.IntN(2) == 0, inFlight: []int{0, 4, 8}[seed%3], defrag: seed%2 == 1, workloads: []string{"ledger"}}
+	if seed%4 < 2 {
+		p.replyBudget = 1
+	}
 	p.login = seed%5 != 0
 	all := slices.DeleteFunc(workload.All(workload.NewEnv(nil, "", seed)), func(w workload.Workload) bool { return w.Name() == "once" })
 	for _, i := range r.Perm(len(all)) {

@@ -148,6 +148,7 @@ func (r *round) start(t *testing.T) (err error) {
 	shards := r.startShards(t, func(c *node.Config) {
 		c.LeaseTTL, c.HeadLimit, c.SegmentSize, c.SegmentAge, c.EncryptionKeys = lease, headLimit, segmentSize, segmentAge, masterKeys
 		c.AppendsInFlight, c.ForceDefrag = r.plan.inFlight, r.plan.defrag
+		c.StoredReplyBudget = r.plan.replyBudget
 		c.VerifyInterval = verifyEvery
 		c.Snapshots.ScrubInterval, c.Snapshots.ScrubRate = 5*time.Second, 8<<20
 	})

@@ -51,6 +51,9 @@ func (f *Flow) gatesFor(s *Session, cmd *command.Command, args [][]byte, made in
 			f.gates = append(f.gates, g)
 		}
 	}
+	if r := s.resumable; r != nil && !s.e.Resumables.gate.Clear() && r.mayHold(cmd, args) {
+		f.gates = append(f.gates, s.e.Resumables.gate)
+	}
 	return f.gates
 }
 

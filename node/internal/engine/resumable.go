@@ -219,6 +219,7 @@ func (r *Resumable) record(in uint64, reply []byte) {
 		r.request.confirmation.Ask = r.holds
 	}
 	e.Resumables.holders.Trim(e.ks.Replies(), e.Resumables.logChange)
+	e.Resumables.gate.Signal() // the record may have shrunk
 	e.Health.RecordBytes.Add(uint64(e.unit.Size() - size))
 }
 

@@ -14,6 +14,7 @@ import (
 	"github.com/redoubtdb/redoubt/internal/base/broken"
 	"github.com/redoubtdb/redoubt/internal/storage/replyset"
 	"github.com/redoubtdb/redoubt/node/command"
+	"github.com/redoubtdb/redoubt/node/internal/flow"
 	"github.com/redoubtdb/redoubt/node/internal/forward/resume"
 	"github.com/redoubtdb/redoubt/node/internal/pubsub/broker"
 	"github.com/redoubtdb/redoubt/wal"
@@ -56,7 +57,9 @@ type resumeEnv struct {
 }
 
 func newResumables(e *Engine, budget int) Resumables {
-	return Resumables{holders: replyset.NewHolders(cmp.Or(budget, replyset.DefaultBudget)), env: resumeEnv{
+	holders := replyset.NewHolders(cmp.Or(budget, replyset.DefaultBudget))
+	gate := &flow.Gate{Open: func(int64) bool { return !holders.Full() }}
+	return Resumables{holders: holders, gate: gate, env: resumeEnv{
 		lock: &e.lock, betweenScripts: e, key: e.LoginKey, unit: &e.unit,
 		role: e.Role, executed: e.Executed, logState: e.logState, internalUnit: e.internalUnit,
 		term:       func() *term { return e.term },
@@ -83,6 +86,7 @@ type Resumables struct {
 	closed  map[uint64]time.Time // when this node closed them on purpose
 	began   time.Time            // the current generation, or the term if that is later
 	holders *replyset.Holders
+	gate    *flow.Gate // for their budget
 
 	scratch  []byte
 	values   command.Values
@@ -93,6 +97,7 @@ func (rs *Resumables) beginTerm() {
 	rs.linked, rs.dropped, rs.began = map[uint64]*Resumable{}, map[uint64]time.Time{}, time.Now()
 	rs.closed = map[uint64]time.Time{}
 	rs.holders.Inherit(rs.env.records())
+	rs.gate.Signal()
 }
 
 // Attach sets r up for a session, before its first command. carrier is as for Session.Leave. Start must follow, after

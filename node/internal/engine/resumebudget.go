@@ -5,6 +5,7 @@ import (
 
 	"github.com/redoubtdb/redoubt/internal/storage/replyset"
 	"github.com/redoubtdb/redoubt/node/command"
+	"github.com/redoubtdb/redoubt/node/internal/pubsub/broker"
 	"github.com/redoubtdb/redoubt/wal"
 )
 
@@ -17,6 +18,26 @@ const (
 	// freeSize bounds the effect that frees one, in bytes.
 	freeSize = 32
 )
+
+// mayHold reports whether a command may leave its connection with a large record, and so waits while the budget is full.
+func (r *Resumable) mayHold(cmd *command.Command, args [][]byte) bool {
+	s, e := r.s, r.s.e
+	writes := s.flagsOf(cmd, args)&(command.Write|command.MayReplicate) != 0 && !broker.Publishes(cmd)
+	if !writes || s.queues(cmd) || r.pin != "" {
+		return false
+	}
+
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if e.Resumables.holders.Overdue(r.journal.ID) {
+		return false
+	}
+	room := int64(replyset.SmallReplies - r.journal.Unacked())
+	if e.replyKinds.of(cmd, args) == replyShort { // its bound grows with its arguments, but the reply is usually one number
+		return room <= 0
+	}
+	return !e.replyKinds.within(s, cmd, args, room)
+}
 
 func (rs *Resumables) logChange(c replyset.Change) { command.LogReplies(rs.env.unit, c) }
 
@@ -39,6 +60,7 @@ func (rs *Resumables) Reclaim(now time.Time) (again bool) {
 		return true
 	}
 
+	defer rs.gate.Signal()
 	acked := rs.holders.Sweep(now, t.executed, t.Committed(), freeAtOnce)
 	if len(acked) == 0 || !rs.env.mayLog() || t.Admit(int64(len(acked)*freeSize)) != nil {
 		return rs.holders.Full()

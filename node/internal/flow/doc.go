@@ -21,4 +21,9 @@
 //
 // Eviction is for clients that hold memory without moving it (Pressure.Victims). Bytes that wait for a commit, and
 // clients that wait for the node, never count as stalled.
+//
+// # Stored replies
+//
+// A forwarded write's reply is stored until its relay acknowledges it. While large ones fill their budget, a write that
+// may add another waits at a gate of its own (replyset.Holders). Package relay lists the budgets of a relay.
 package flow

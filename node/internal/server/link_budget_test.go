@@ -5,11 +5,21 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/redoubtdb/redoubt/internal/storage/level"
 	"github.com/redoubtdb/redoubt/internal/storage/replyset"
+	"github.com/redoubtdb/redoubt/node/command"
+	"github.com/redoubtdb/redoubt/node/internal/engine"
+	"github.com/redoubtdb/redoubt/node/internal/engine/enginetest"
 	"github.com/redoubtdb/redoubt/node/internal/forward/channel"
 )
 
 var largeJob = strings.Repeat("j", 2*replyset.SmallReplies)
+
+func leadWithReplyBudget(t *testing.T, budget int) *served {
+	s := serveLinksOf(t, level.Resumption, engine.Config{Table: command.NewTable(command.Data(), engine.Rows()), StoredReplyBudget: budget})
+	s.log = enginetest.Lead(s.engine)
+	return s
+}
 
 // acknowledge waits until the node asks for it.
 func (r *handRelay) acknowledge() {
@@ -81,7 +91,7 @@ func TestReplayedRepliesAreFreed(t *testing.T) {
 func TestLargeRepliesDisplaceOnlyTheOldestLargeOnes(t *testing.T) {
 	t.Parallel()
 	const size = replyset.MaxReply - 100
-	s := leadLinks(t)
+	s := leadWithReplyBudget(t, 2*replyset.MaxMemory) // so that no write waits
 	idle, small, oldest, newest := linkTo(s), linkTo(s), linkTo(s), linkTo(s)
 	talk(t, s).Ask(fmt.Sprintf("SETRANGE k %d x", size))
 	small.lose("INCR n")
@@ -102,4 +112,48 @@ func TestLargeRepliesDisplaceOnlyTheOldestLargeOnes(t *testing.T) {
 	small.want(small.replies(), ":1")
 	oldest.want(oldest.replies(), "closed: too_large")
 	newest.want(newest.replies(), want)
+}
+
+// leadWithOneStoredReply returns a primary whose budget any large reply fills, and that has three jobs in the list q.
+func leadWithOneStoredReply(t *testing.T) *served {
+	s := leadWithReplyBudget(t, 1)
+	talk(t, s).Ask(fmt.Sprintf("RPUSH q %[1]s %[1]s %[1]s", largeJob))
+	return s
+}
+
+func TestLargeWritesWaitForStoredReplies(t *testing.T) {
+	for _, pop := range []string{"LPOP q", "BLPOP q 0", "MULTI;LPOP q;EXEC", `EVAL "return redis.call('LPOP','q')" 0`, "LINDEX q 0;DEL q"} {
+		t.Run(pop, func(t *testing.T) {
+			t.Parallel()
+			s := leadWithOneStoredReply(t)
+			holder, waiter, small := linkTo(s), linkTo(s), linkTo(s)
+			s.log.Hold() // a reply that is not committed never becomes overdue
+			holder.send("LPOP q")
+			s.logged(2)
+			waiter.send(pop)
+			s.awaitTrue("the write to wait", func() bool { return s.engine.Flow.Waits.Load() > 0 })
+			small.send("INCR n")
+			s.logged(3)
+			if units := s.log.Units(3); len(units) != 1 || !strings.HasPrefix(units[0], "INCR n;") {
+				t.Fatalf("with a full budget, the node has logged %.100q", units)
+			}
+
+			s.log.Release()
+			holder.acknowledge()
+			if got := waiter.replies(); !strings.Contains(got, largeJob) {
+				t.Errorf("after its wait, the client got %.100q", got)
+			}
+		})
+	}
+}
+
+// An older relay does not acknowledge a reply while its client is idle.
+func TestUnacknowledgedReplyDelaysOthersOnlyBriefly(t *testing.T) {
+	t.Parallel()
+	s := leadWithOneStoredReply(t)
+	idle, next := linkTo(s), linkTo(s)
+	want := idle.lose("LPOP q")
+	next.want(next.ask("LPOP q"), want)
+	idle.resumeAt(s.crash())
+	idle.want(idle.replies(), want)
 }

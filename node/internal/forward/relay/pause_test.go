@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/redoubtdb/redoubt/internal/test/bubble"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 	"github.com/redoubtdb/redoubt/node/internal/forward/resume"
 )
@@ -122,6 +123,40 @@ func TestPipelineThatIsSentBeforeItIsRead(t *testing.T) {
 		receive(t, s.client, replies)
 		written()
 	})
+}
+
+func TestLengthOfAPause(t *testing.T) {
+	pipeline := strings.Repeat(echo(1000), 100)
+	for name, c := range map[string]struct {
+		requests string
+		unread   bool // the client takes no replies
+		want     time.Duration
+	}{
+		"inside a request":     {requests: echo(200_000)[:100_000]},
+		"inside a transaction": {requests: "*1\r\n$5\r\nMULTI\r\n" + pipeline},
+		"no confirmation":      {requests: pipeline, want: pauseSteps * pauseStep},
+		"unread replies":       {requests: pipeline, unread: true, want: pauseStep},
+	} {
+		bubble.Test(t, func(t *testing.T) {
+			all := NewResumptions(nil)
+			s := &resumable{r: &Relay{cfg: Config{Resumptions: all}}, open: &leg{}}
+			all.set(new(share), waitFrom)
+			s.ledger.Request([]byte(c.requests))
+			all.charge(&s.ledger, &s.share)
+			if c.unread {
+				s.pacer.writes.Add(1)
+			}
+
+			began := time.Now()
+			for range 2 { // a pause in vain is not repeated
+				s.pacer.due = s.mustPause()
+				s.awaitConfirmations()
+			}
+			if took := time.Since(began); took != c.want {
+				t.Errorf("%s: the client was not read for %v, want %v", name, took, c.want)
+			}
+		})
+	}
 }
 
 func TestPlannedMoveEndsAPause(t *testing.T) {
