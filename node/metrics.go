@@ -40,6 +40,9 @@ func (n *Node) newMetrics() *metrics.Metrics {
 		Verification:      func() verdict.Record { return n.verifier.Record() },
 		Clients:           func() int { return n.server.Clients() },
 		MaxClients:        func() int64 { return n.settings.MaxClients.Load() },
+		WaitingForMemory:  func() int { return n.server.Waiting() },
+		ClientWaits:       n.engine.Flow.Waits.Load,
+		DroppedWrites:     func() uint64 { return n.server.DroppedWrites() },
 		TLSFailures:       func() uint64 { return n.server.Stats.TLSFailures.Load() },
 		CertificateExpiry: func() time.Time { return n.settings.tlsFiles.NotAfter() },
 	})

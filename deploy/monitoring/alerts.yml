@@ -350,6 +350,15 @@ groups:
           description: "Their clients may have repeated a write or lost a reply."
           runbook: "docs/operating/runbooks.md#connectionsnotresumed"
 
+      - alert: RedoubtRepliesDropped
+        expr: |
+          increase(redoubt_dropped_write_replies_total[600s]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "Node {{ $labels.node }} of {{ $labels.cluster }} closed a connection before it had the reply to a write"
+          description: "If the write was a pop, its job is lost. The node's log names the client and the limit."
+          runbook: "docs/operating/runbooks.md#repliesdropped"
+
       - alert: RedoubtScriptBlocksNode
         expr: |
           redoubt_slow_script_seconds > 0

@@ -301,6 +301,21 @@ tests:
       - expr: group by (cluster) (ALERTS{alertname="RedoubtConnectionsNotResumed",alertstate="firing"})
         eval_time: 16m
 
+  - name: RepliesDropped
+    interval: 1m
+    input_series:
+      - {series: 'redoubt_dropped_write_replies_total{job="redoubt",instance="bad-a",cluster="bad",node="a"}', values: 0x4 1x30}
+      - {series: 'redoubt_dropped_write_replies_total{job="redoubt",instance="good-a",cluster="good",node="a"}', values: 3x35}
+    promql_expr_test:
+      - expr: group by (cluster) (ALERTS{alertname="RedoubtRepliesDropped",alertstate="firing"})
+        eval_time: 5m
+        exp_samples: [{labels: '{cluster="bad"}', value: 1}]
+      - expr: group by (cluster) (ALERTS{alertname="RedoubtRepliesDropped",alertstate="firing"})
+        eval_time: 13m
+        exp_samples: [{labels: '{cluster="bad"}', value: 1}]
+      - expr: group by (cluster) (ALERTS{alertname="RedoubtRepliesDropped",alertstate="firing"})
+        eval_time: 16m
+
   - name: SnapshotOld
     interval: 1m
     input_series:

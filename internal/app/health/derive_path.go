@@ -49,6 +49,7 @@ func (s subject) checkPath(c Cluster) {
 	}
 	s.checkMissingEndpoint(c)
 	s.checkFailureRates(c, witnesses)
+	s.checkDroppedReplies(c)
 	if len(unprobed) > 0 && !s.reports(unknown, condition.ReportMissing) {
 		s.in("probes").advise(condition.ReportMissing, unknown, "it is unknown whether clients can write: "+strings.Join(unprobed, "; "),
 			"Probes need etcd, and this version on the servers and nodes. `redoubt server ls` and `redoubt cluster show {cluster}` show the versions.")
@@ -346,5 +347,16 @@ func (s subject) checkFailureRates(c Cluster, witnesses []witness) {
 	}
 	if highest >= condition.FailuresPerMinute && !s.reports(critical, condition.ClientsRefused, condition.CertificateInvalid, condition.NoPrimary, condition.PrimaryUnreachable) {
 		s.add(condition.ConnectionsFailing, warning, "%s refuses or cuts off %.0f connections a minute", where, highest)
+	}
+}
+
+// checkDroppedReplies looks at replicas too, because one may have been the primary at that time.
+func (s subject) checkDroppedReplies(c Cluster) {
+	for _, n := range c.Nodes {
+		v := n.Answer.Vitals
+		if v == nil || v.DroppedWrites == 0 || v.SinceDroppedWrite >= condition.DroppedReplyShown {
+			continue
+		}
+		s.in(n.ID).add(condition.RepliesDropped, warning, "%s has closed a connection at a limit before it had the reply to a write (%d since the node started)", n.ID, v.DroppedWrites)
 	}
 }

@@ -113,6 +113,15 @@ func pathCases() []deriveCase {
 			f.probing("ab", fine, fine, func(c *probe.Cluster) { c.FailuresPerMinute = condition.FailuresPerMinute })
 		}},
 
+		{"one dropped reply", "warning RepliesDropped shop", func(f *fixture) { f.primary.Vitals.DroppedWrites = 1 }},
+		{"dropped before a failover", "warning RepliesDropped shop", func(f *fixture) {
+			v := f.cluster.Nodes[1].Answer.Vitals
+			v.DroppedWrites, v.SinceDroppedWrite = 1, condition.DroppedReplyShown-time.Second
+		}},
+		{"dropped long ago", "", func(f *fixture) {
+			f.primary.Vitals.DroppedWrites, f.primary.Vitals.SinceDroppedWrite = 100, condition.DroppedReplyShown
+		}},
+
 		{"too old to be probed", "unknown ReportMissing shop", func(f *fixture) { f.probing("abc", insight.Unknown, insight.Unknown) }},
 		{"too old to probe", "unknown ReportMissing shop", func(f *fixture) { f.probing("", fine, fine).machine.Vitals.Probes = nil }},
 		{"old probe", "unknown ReportMissing shop", func(f *fixture) { f.probing("b", fine, fine, func(c *probe.Cluster) { c.Endpoint.Age = time.Hour }) }},

@@ -116,6 +116,13 @@ var nodeAlerts = []Alert{
 		Description: "Their clients may have repeated a write or lost a reply.",
 	},
 	{
+		Name: "RedoubtRepliesDropped", Code: RepliesDropped, Severity: Warning, Threshold: seconds(DroppedReplyShown),
+		When:        "A node has counted such a connection in the last {threshold}.",
+		Expr:        `increase(redoubt_dropped_write_replies_total[{threshold}s]) > 0`,
+		Summary:     "Node {{ $labels.node }} of {{ $labels.cluster }} closed a connection before it had the reply to a write",
+		Description: "If the write was a pop, its job is lost. The node's log names the client and the limit.",
+	},
+	{
 		Name: "RedoubtScriptBlocksNode", Code: ScriptBlocksNode, Severity: Critical,
 		When:        "A node reports such a script.",
 		Expr:        `redoubt_slow_script_seconds > 0`,

@@ -69,6 +69,7 @@ const (
 	CertificateInvalid = "CertificateInvalid"
 	NoLogin            = "NoLogin"
 	ConnectionsFailing = "ConnectionsFailing"
+	RepliesDropped     = "RepliesDropped"
 )
 
 // Risks that applications do not notice yet.

@@ -12,6 +12,8 @@ const (
 	RefusalGrace = 8 * time.Second
 	// FailuresPerMinute is the rate of refused and abnormally closed connections that is reported.
 	FailuresPerMinute = 30
+	// DroppedReplyShown is for how long one dropped reply is reported.
+	DroppedReplyShown = 10 * time.Minute
 )
 
 // killStuckPrimary is the last step for a primary that takes no commands.
@@ -128,5 +130,21 @@ var pathRows = []Row{
 			"Otherwise TLS handshakes probably fail. Run `redoubt cluster connection {cluster}`, and give every client the address and the CA that it prints.",
 		},
 		Done: "`redoubt status` no longer shows `ConnectionsFailing`.",
+	},
+	{
+		Code:   RepliesDropped,
+		Area:   AreaLimits,
+		Levels: []Level{{Severity: Warning, When: "In the last " + Span(DroppedReplyShown) + ", a node has closed a connection at a limit before the client had the reply to a write."}},
+		Impact: "The write took effect, but its client got a connection error. If it was a pop, the job has left its queue and no worker has it. If the client retried, the write ran twice.",
+		Advice: "Check whether a job was lost. Then fix the client that does not read its replies, or raise the limit that closed it.",
+		Steps: []string{
+			"Search the named node's log for `closed a client before it had read the reply`. The line has the client's address and the limit, and is logged at most once a minute.",
+			"If that client pops jobs, push those that it never received again. The [history of the queue's key](change-data-capture.md#show-the-history-of-a-key) shows what was pushed and popped at that time.",
+			"If the limit is `maxmemory-clients`, the client stopped reading for seconds while the clients' memory was full. " +
+				"Look for a paused process or a slow network. If that cannot be avoided, [raise the limit](sizing.md#memory).",
+			"Otherwise the client's unread replies exceeded `client-output-buffer-limit`. Send shorter pipelines, or raise that limit.",
+			"To keep a job even if its worker fails, take it with `BLMOVE` or `XREADGROUP`, and remove it when it is done.",
+		},
+		Done: "`dropped_write_replies` in the node's `INFO stats` no longer grows. The condition clears " + Span(DroppedReplyShown) + " after the last case, or when the node restarts.",
 	},
 }

@@ -25,4 +25,8 @@ type Vitals struct {
 	Writes Verdict `json:"writes,omitzero"`
 	// FailuresPerMinute is the SustainedRate of connections that were refused or closed abnormally.
 	FailuresPerMinute float64 `json:"failures_per_minute,omitempty"`
+	// DroppedWrites counts, since the node started, the connections that it closed at a limit before they had the reply
+	// to a write. SinceDroppedWrite is the age of the last. An older node omits both.
+	DroppedWrites     uint64        `json:"dropped_writes,omitempty"`
+	SinceDroppedWrite time.Duration `json:"since_dropped_write_ns,omitempty"`
 }

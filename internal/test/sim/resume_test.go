@@ -86,15 +86,18 @@ func (f *forwarding) connect(requests ...string) *commandtest.Talker {
 }
 
 // count returns a counter of the forwarding node. reason is "" for one without that label.
-func (f *forwarding) count(name, reason string) (n int) {
-	families, err := f.metrics[f.via.ID].Gather()
+func (f *forwarding) count(name, reason string) int { return f.metric(f.via, name, reason) }
+
+// metric is count for any node, and for gauges too.
+func (f *forwarding) metric(of *Node, name, reason string) (n int) {
+	families, err := f.metrics[of.ID].Gather()
 	if err != nil {
 		f.t.Fatal(err)
 	}
 	for _, family := range families {
 		for _, m := range family.GetMetric() {
 			if labels := m.GetLabel(); family.GetName() == name && (reason == "" || labels[len(labels)-1].GetValue() == reason) {
-				n += int(m.GetCounter().GetValue())
+				n += int(m.GetCounter().GetValue() + m.GetGauge().GetValue())
 			}
 		}
 	}

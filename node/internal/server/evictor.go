@@ -18,6 +18,7 @@ type evictor struct {
 
 	evicted       atomic.Uint64
 	droppedWrites atomic.Uint64
+	lastDrop      atomic.Pointer[time.Time]
 	warned        atomic.Int64 // Unix seconds of the last eviction that was logged
 	armed         atomic.Bool  // a check is due or running
 
@@ -165,6 +166,8 @@ func (e *evictor) evict(c *conn) {
 // noteDroppedWrite counts a connection that ends at a limit without the reply to a write, which may have been the
 // only copy of a job.
 func (s *Server) noteDroppedWrite(c *conn, why error) {
+	now := time.Now()
+	s.evictor.lastDrop.Store(&now) // first, so that a counted drop has a time
 	s.evictor.droppedWrites.Add(1)
 	if mayWarn(&s.warnedDrop) {
 		s.log.Warn("closed a client before it had read the reply to a committed write; further cases are logged once a minute",

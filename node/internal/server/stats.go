@@ -1,6 +1,9 @@
 package server
 
-import "sync/atomic"
+import (
+	"sync/atomic"
+	"time"
+)
 
 // Stats count connections and their bytes.
 type Stats struct {
@@ -41,6 +44,14 @@ func (s *Server) Waiting() int { return s.memory.Waiting() }
 
 // DroppedWrites is how many connections were closed at a limit while the reply to a write was unsent.
 func (s *Server) DroppedWrites() uint64 { return s.evictor.droppedWrites.Load() }
+
+// SinceDroppedWrite is how long ago the last of those was closed; 0 if none was.
+func (s *Server) SinceDroppedWrite() time.Duration {
+	if last := s.evictor.lastDrop.Load(); last != nil {
+		return time.Since(*last)
+	}
+	return 0
+}
 
 // LargestBuffers are the largest of any connection, in bytes.
 func (s *Server) LargestBuffers() (input, output int64) {

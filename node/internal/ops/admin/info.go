@@ -186,6 +186,7 @@ func infoClients(w *infoWriter, a *Admin, v *engine.View) {
 	w.field("blocked_clients", v.Blocked)
 	w.field("reserved_connections", a.server.Reserved())
 	w.field("waiting_for_commit", a.engine.Commits.Waiting())
+	w.field("waiting_for_memory", a.server.Waiting())
 	infoWaiting(w, a, v)
 }
 
@@ -287,6 +288,8 @@ func infoStats(w *infoWriter, a *Admin, v *engine.View) {
 	w.field("expired_keys", v.Expired)
 	w.field("evicted_keys", v.Evicted)
 	w.field("evicted_clients", a.server.Evicted())
+	w.field("dropped_write_replies", a.server.DroppedWrites())
+	w.field("total_client_waits", a.engine.Flow.Waits.Load())
 	w.field("evicted_scripts", v.Scripts.Evicted)
 	w.field("keyspace_hits", v.Hits)
 	w.field("keyspace_misses", v.Misses)

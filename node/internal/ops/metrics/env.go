@@ -52,6 +52,9 @@ type Env struct {
 	// Clients.
 	Clients           func() int
 	MaxClients        func() int64
+	WaitingForMemory  func() int
+	ClientWaits       func() uint64
+	DroppedWrites     func() uint64
 	TLSFailures       func() uint64
 	CertificateExpiry func() time.Time // called only with Config.TLS
 }

@@ -93,6 +93,9 @@ func New(r prometheus.Registerer, cfg Config, env Env) *Metrics {
 		gauge("tls_certificate_not_after_seconds", "When the certificate shown to clients expires, in Unix time.", func() float64 { return float64(env.CertificateExpiry().Unix()) })
 	}
 	gauge("connected_clients", "Open client connections.", func() float64 { return float64(env.Clients()) })
+	gauge("clients_waiting_for_memory", "Clients that wait for room in maxmemory-clients. All that are blocked on one key count as one.", func() float64 { return float64(env.WaitingForMemory()) })
+	counter("client_waits_total", "Times that a client had to wait for a shared budget, such as maxmemory-clients.", env.ClientWaits)
+	counter("dropped_write_replies_total", "Connections that were closed at a limit before they had the reply to a write.", env.DroppedWrites)
 	return m
 }
 

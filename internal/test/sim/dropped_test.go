@@ -1,0 +1,72 @@
+package sim
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/redoubtdb/redoubt/internal/telemetry/insight"
+	"github.com/redoubtdb/redoubt/internal/test/bubble"
+	"github.com/redoubtdb/redoubt/node/command/commandtest"
+	"github.com/redoubtdb/redoubt/node/observer"
+)
+
+// direct returns a client of a node's own port.
+func direct(t *testing.T, s *Shard, n *Node) *commandtest.Talker {
+	return commandtest.Dialer{Dial: s.Admin.Network.DialContext, Lifetime: time.Hour}.Talk(t, n.Addr)
+}
+
+// vitalsOf returns what the health check learns from a node.
+func vitalsOf(t *testing.T, s *Shard, n *Node) *insight.Vitals {
+	t.Helper()
+	nodes, err := s.Fence.Nodes(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	o := observer.NewOn(s.Fence, s.Admin.Network)
+	defer o.Close()
+	for i, a := range o.Vitals(t.Context(), nodes) {
+		if nodes[i].ID == n.ID && a.Vitals != nil {
+			return a.Vitals
+		}
+	}
+	t.Fatalf("%s has not sent its vitals", n.ID)
+	return nil
+}
+
+func TestDroppedReplyIsReported(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		f := startForwarding(t, nil)
+		admin := direct(t, f.Shard, f.primary)
+		admin.Expect([2]string{"CONFIG SET maxmemory-clients 1mb", "+OK"}, [2]string{"SETRANGE job 499999 x", ":500000"})
+		if v := vitalsOf(t, f.Shard, f.primary); v.DroppedWrites != 0 {
+			t.Fatalf("%d replies were dropped before any was made", v.DroppedWrites)
+		}
+
+		// This client never reads. Its last write fills the budget, and its next one waits.
+		direct(t, f.Shard, f.primary).Send(strings.Repeat("GETEX job EX 1000\r\n", 10))
+		time.Sleep(settle)
+		expect := func(waiting, dropped int, fields ...string) {
+			t.Helper()
+			info := admin.Get("INFO")
+			for _, field := range fields {
+				if !strings.Contains(info, "\n"+field+"\r") {
+					t.Errorf("INFO lacks %s:\n%s", field, info)
+				}
+			}
+			for name, want := range map[string]int{"clients_waiting_for_memory": waiting, "client_waits_total": 1, "dropped_write_replies_total": dropped} {
+				if got := f.metric(f.primary, "redoubt_"+name, ""); got != want {
+					t.Errorf("%s is %d, want %d", name, got, want)
+				}
+			}
+		}
+		expect(1, 0, "waiting_for_memory:1", "total_client_waits:1", "dropped_write_replies:0")
+
+		time.Sleep(time.Minute)
+		expect(0, 1, "waiting_for_memory:0", "total_client_waits:1", "dropped_write_replies:1")
+		admin.Get("CONFIG RESETSTAT")
+		if v := vitalsOf(t, f.Shard, f.primary); v.DroppedWrites != 1 || v.SinceDroppedWrite < 50*time.Second || v.SinceDroppedWrite > time.Minute {
+			t.Errorf("the node reports %d dropped replies, the last one %v ago", v.DroppedWrites, v.SinceDroppedWrite)
+		}
+	})
+}
