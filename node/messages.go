@@ -83,7 +83,6 @@ func (n *Node) hearFrom(ctx context.Context, t relay.Target) error {
 	}
 	req, ended := n.engine.Broker.Stream.BeginReceiving()
 	defer ended()
-	defer n.mesh.BeginStream(t.Key)()
 	err = channel.Pass(nc, channel.Passed{
 		Epoch: channel.NoTerm, Messages: t.Epoch, Markers: req.Markers, After: req.After, Acks: true,
 		Client: nc.LocalAddr().String(), Local: nc.RemoteAddr().String(),
@@ -91,6 +90,8 @@ func (n *Node) hearFrom(ctx context.Context, t relay.Target) error {
 	if err != nil {
 		return err
 	}
+	// Only now: until its term begins, the primary publishes by its feed, which must not wait for this stream.
+	defer n.mesh.BeginStream(t.Key)()
 	if err := nc.SetDeadline(time.Time{}); err != nil {
 		return err
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/storage/level"
 	"github.com/redoubtdb/redoubt/internal/test/sim/fabric"
+	"github.com/redoubtdb/redoubt/internal/test/sim/memetcd"
 	"github.com/redoubtdb/redoubt/node/command/commandtest"
 	"github.com/redoubtdb/redoubt/node/internal/cluster"
 	"github.com/redoubtdb/redoubt/node/internal/forward/relay"
@@ -133,6 +134,12 @@ func TestRelayedSubscribersMissNothingOfAnyShard(t *testing.T) {
 		"the old primary's feed lags":  func(c *twoShards) { c.delay("x", "a", 300*ms); time.Sleep(400 * ms); c.failOver("a", "b") },
 		"the new primary's feed lags":  func(c *twoShards) { c.delay("x", "b", 300*ms); time.Sleep(400 * ms); c.failOver("a", "b") },
 		"a publisher's node has ended": func(c *twoShards) { c.delay("x", "b", 300*ms); c.stop["x"](); c.failOver("a", "b") },
+		"the term begins late": func(c *twoShards) {
+			c.failOver("a", "b")
+			time.Sleep(500 * ms)
+			c.delay(memetcd.Host, "a", 50*ms)
+			c.failOver("b", "a")
+		},
 		"both shards fail over": func(c *twoShards) {
 			var both sync.WaitGroup
 			both.Go(func() { c.failOver("x", "y") })
