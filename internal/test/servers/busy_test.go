@@ -229,7 +229,7 @@ func TestBusyClusterWithTenTimesTheClients(t *testing.T) {
 }
 
 func testBusyCluster(t *testing.T, scale int) {
-	const nodeMiB, relayMiB = 1024, 256
+	const nodeMiB = 1024
 	if runtime.GOOS != "linux" {
 		t.Skip("reads /proc")
 	}
@@ -239,10 +239,14 @@ func testBusyCluster(t *testing.T, scale int) {
 	behindSidecar, sidecar := m.startSidecar(printed)
 
 	for _, endpoint := range []struct {
-		name    string
-		options redis.Options
-		relay   int
-	}{{"printed URL", printed, agent.RelayIn(m.Dir.Path(home.Agent)).PID()}, {"sidecar", behindSidecar, sidecar.PID()}} {
+		name            string
+		options         redis.Options
+		relay, relayMiB int
+	}{
+		// A server's relay has no memory limit, so its heap may double between two collections.
+		{"printed URL", printed, agent.RelayIn(m.Dir.Path(home.Agent)).PID(), 512},
+		{"sidecar", behindSidecar, sidecar.PID(), 256},
+	} {
 		for _, load := range busyLoads {
 			t.Run(endpoint.name+"/"+load.name, func(t *testing.T) {
 				c := crowd{t: t, options: endpoint.options, scale: scale}
@@ -261,8 +265,8 @@ func testBusyCluster(t *testing.T, scale int) {
 				must(t, err)
 				node, relay := peakMiB(t, pid), peakMiB(t, endpoint.relay)
 				t.Logf("peak memory: node %d MiB, relay %d MiB; longest small read: %v", node, relay, longest.Round(time.Millisecond))
-				if testenv.Measuring() && (node > nodeMiB || relay > relayMiB) {
-					t.Errorf("want at most %d and %d MiB", nodeMiB, relayMiB)
+				if testenv.Measuring() && (node > nodeMiB || relay > endpoint.relayMiB) {
+					t.Errorf("want at most %d and %d MiB", nodeMiB, endpoint.relayMiB)
 				}
 			})
 		}
