@@ -25,9 +25,9 @@ func Of(name, from, to string) string {
 	case name == "maxclients" && is.Int < was.Int:
 		return fmt.Sprintf("A node with %d connections refuses further ones.", is.Int)
 	case name == "maxmemory-clients" && is.Int > 0 && (was.Int <= 0 || is.Int < was.Int):
-		return fmt.Sprintf("A node closes connections once all their buffers together exceed %s.", bytesize.Size(is.Int).Human())
+		return fmt.Sprintf("Clients wait once all their buffers together exceed %s. Larger requests fail, and stalled clients are closed.", bytesize.Size(is.Int).Human())
 	case name == "maxmemory-clients" && is.Int < 0 && (was.Int >= 0 || is.Int > was.Int): // a percentage is negative
-		return fmt.Sprintf("A node closes connections once all their buffers together exceed %s of maxmemory.", is.Text)
+		return fmt.Sprintf("Clients wait once all their buffers together exceed %s of maxmemory. Larger requests fail, and stalled clients are closed.", is.Text)
 	case (name == "proto-max-bulk-len" || name == "client-query-buffer-limit") && is.Int < was.Int:
 		return fmt.Sprintf("A request that exceeds the %s of %s fails.", name, bytesize.Size(is.Int).Human())
 	case name == "head-limit" && is.Int > max(was.Int, largeHead):

@@ -11,7 +11,7 @@ var features = []feature{
 	},
 	{
 		name: "connections and relays",
-		sources: `node/internal/server/ node/internal/forward/ node/internal/netio/ node/internal/pubsub/ node/internal/auth/ node/acl/
+		sources: `node/internal/server/ node/internal/flow/ node/internal/forward/ node/internal/netio/ node/internal/pubsub/ node/internal/auth/ node/acl/
 			node/resp/ node/endpoint/ control/relay/ internal/storage/replyset/ internal/base/floating/`,
 		tests: `test/clients/|relay|connections|login|endpoint|FloatingIP`,
 	},

@@ -11,6 +11,8 @@
 //	resumable, resumables, resumetoken, resumereferences   forwarded connections that survive a crash
 //	lock, batch            who executes next; what runs under one hold of the lock
 //	run, permit, route     what may run, and what comes of it
+//	flow                   what has to wait for a budget
+//	requestlimit, replylimit, replysize   what can never fit
 //	slots                  what clients lose when a slot leaves the shard
 //	call                   a command, perhaps inside of another
 //	prepare                what is done about large arguments before the lock is taken

@@ -9,7 +9,8 @@
 // A Budget is maxmemory-clients, and each connection has an Account in it.
 //
 // Replies. While the budget is full, a command waits at Budget.Commands, unless its reply is surely within its
-// connection's allowance. The engine is serial, so the budget is exceeded by at most one reply. Replies may always
+// connection's allowance. One whose reply is only probably small waits at Budget.Light. The engine is serial, so the
+// budget is exceeded by at most one reply. Replies may always
 // take a quarter of the budget, whatever requests hold. A connection that has its share of unsent replies waits at
 // Budget.Pipelines instead, so it can fill the budget only while no other wants it.
 //
@@ -25,5 +26,25 @@
 // # Stored replies
 //
 // A forwarded write's reply is stored until its relay acknowledges it. While large ones fill their budget, a write that
-// may add another waits at a gate of its own (replyset.Holders). Package relay lists the budgets of a relay.
+// may add another waits at a gate of its own (replyset.Holders).
+//
+// # All budgets of a node
+//
+// This is what happens when each is full. Package relay lists the budgets of a relay.
+//
+//   - maxmemory-clients: clients wait, and stalled ones are evicted, as above. Pushes on a replica and the results of
+//     long searches cannot wait, so beyond Overflow their largest holders are evicted.
+//   - TLS handshakes and sidecars' hellos (half of that): one of over 16 KiB is closed. No command has run on it.
+//   - Stored replies (8 MiB): writes wait, as above. A reply stops counting 2 s after its commit. Beyond 32 MiB, the
+//     oldest of those are dropped, and a crash then closes their connections.
+//   - Writes that wait for their commit (64 MiB): further writes wait.
+//   - The log head (head-limit): writes are throttled, and refused with LOGFULL before they run once no room is left.
+//   - maxmemory: keys are evicted as its policy says, or a write is refused with OOM before it runs.
+//   - maxclients, and the reserve for links: a new connection is refused.
+//   - Slots for TLS handshakes: a handshake waits.
+//   - Receive windows and the write queue of a shared link (package mux): the sender waits.
+//   - Messages that are kept for subscribers who move (16 MiB in a term, and 4 MiB for each node; package broker): the
+//     oldest are forgotten, and a subscriber that would have missed one is closed.
+//   - tracking-table-max-keys: keys are invalidated early.
+//   - Recent writes for a WATCH that moves (131,072): its transaction fails as if a key had changed.
 package flow
