@@ -11,6 +11,7 @@ import (
 	"github.com/redoubtdb/redoubt/internal/test/sim/fabric"
 	"github.com/redoubtdb/redoubt/internal/test/sim/memetcd"
 	"github.com/redoubtdb/redoubt/node"
+	"github.com/redoubtdb/redoubt/s3segments"
 	"github.com/redoubtdb/redoubt/wal"
 )
 
@@ -112,7 +113,7 @@ func (s *scene) nearlyFillTheHead() (resumeSealing func()) {
 	for range 6 {
 		s.must("SET", "filler", incompressible(500))
 	}
-	time.Sleep(3 * time.Second) // writes no longer wait for the sealer
+	time.Sleep(s3segments.LongestStall + time.Second) // writes no longer wait for the sealer
 	return resumeSealing
 }
 
