@@ -157,6 +157,7 @@ func (n *Node) newLeadership(term *etcdfence.Term, end context.CancelCauseFunc, 
 		InFlight: n.cfg.AppendsInFlight, Now: n.clock.Now,
 		Committed: func(at wal.Position) {
 			e.Commits.Commit(at.Seq)
+			e.Flow.Pops.Signal()
 			p.headAtMost.Store(term.HeadBytes())
 			p.sealer.Committed(at, term.EntrySize(at.Seq))
 			p.warnHead(n.log)

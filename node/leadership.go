@@ -64,6 +64,12 @@ func (p *leadership) EndEntry() { p.appender.EndEntry() }
 // Committed implements engine.Term.
 func (p *leadership) Committed() uint64 { return p.appender.Committed() }
 
+// stalledAfter is far above the time of a healthy commit, and far below a lease.
+const stalledAfter = 500 * time.Millisecond
+
+// Stalled implements engine.Term.
+func (p *leadership) Stalled() bool { return p.appender.StalledFor() >= stalledAfter }
+
 // maxQueue is how many bytes of effects may wait to be committed before nothing
 // more is executed, give or take one command.
 const maxQueue = 64 << 20

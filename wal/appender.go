@@ -131,9 +131,10 @@ type Appender struct {
 
 	mu       sync.Mutex
 	tail     Position
-	tailTime int64    // of that entry, or when the Appender started
-	flights  []flight // after tail, oldest first
-	taken    *batch   // between flights and full, while it waits for room or a spill; nil: none
+	tailTime int64     // of that entry, or when the Appender started
+	flights  []flight  // after tail, oldest first
+	taken    *batch    // between flights and full, while it waits for room or a spill; nil: none
+	progress time.Time // the last commit, or when the oldest batch after tail was taken if that is later; zero: none is
 	pacer    pacer
 	cork     cork
 	pacing   bool     // the next sender waits for its turn, and further units need not wake it
@@ -330,6 +331,16 @@ func (a *Appender) QueuedStored() int64 { return a.stored.Load() }
 
 // Committed is the seq of the last committed entry.
 func (a *Appender) Committed() uint64 { return a.committed.Load() }
+
+// StalledFor is how long entries have waited without any commit. A long queue that advances is not stalled.
+func (a *Appender) StalledFor() time.Duration {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if a.progress.IsZero() {
+		return 0
+	}
+	return time.Since(a.progress)
+}
 
 // Depth is how many appends may be in flight at present.
 func (a *Appender) Depth() int {

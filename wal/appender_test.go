@@ -7,6 +7,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/redoubtdb/redoubt/internal/test/bubble"
 )
 
 // gatedWriter is a Writer whose every append waits for the test's answer.
@@ -260,4 +262,30 @@ func TestLongQueueIsCompact(t *testing.T) {
 	if queued := a.QueuedBytes(); held > queued*3/2 {
 		t.Errorf("%d bytes are held for %d", held, queued)
 	}
+}
+
+func TestStallIsTheTimeWithoutACommit(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		w := newGatedWriter()
+		a := NewAppender(w, 1, Position{}, AppenderConfig{})
+		defer a.Close()
+		wantAfterASecond := func(want time.Duration) {
+			t.Helper()
+			time.Sleep(time.Second)
+			if got := a.StalledFor().Round(time.Second); got != want {
+				t.Fatalf("stalled for %v, want %v", got, want)
+			}
+		}
+		wantAfterASecond(0)
+		add(t, a, "SET", "a", "1")
+		<-w.began
+		wantAfterASecond(time.Second)
+		add(t, a, "SET", "b", "2")
+		wantAfterASecond(2 * time.Second)
+		w.answer <- nil
+		<-w.began
+		wantAfterASecond(time.Second)
+		w.answer <- nil
+		wantAfterASecond(0)
+	})
 }

@@ -139,6 +139,9 @@ func (a *Appender) take(now time.Time) (b *batch, alone bool, wait time.Duration
 	b = a.full[0]
 	a.full[0] = nil
 	a.full, a.taken = a.full[1:], b
+	if a.progress.IsZero() {
+		a.progress = now
+	}
 	return b, a.pacer.depth() == 1, 0
 }
 
@@ -219,6 +222,10 @@ func (a *Appender) commitOldest() (Position, AppendStats) {
 	latency := time.Since(f.began)
 	if a.pacer.observe(latency, f.size); a.pacing {
 		a.nudge()
+	}
+	a.progress = time.Time{}
+	if len(a.flights) > 0 || a.taken != nil {
+		a.progress = f.began.Add(latency)
 	}
 	a.tail, a.tailTime = f.at, f.time
 	a.committed.Store(f.at.Seq)

@@ -167,3 +167,23 @@ func TestOutageOfEtcdLosesNoJob(t *testing.T) {
 		})
 	}
 }
+
+// The lease outlasts the outage, so every pop that runs is committed.
+func TestPopsDoNotRunWhileCommitsAreStalled(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		f := startForwarding(t, func(c *node.Config) { c.LeaseTTL = time.Minute })
+		producer, impatient, patient := f.connect("RPUSH jobs a b"), f.connect(), f.connect()
+		heal := f.Fabric.Add(fabric.Rule{From: f.primary.ID, To: memetcd.Host, Effect: fabric.Hold})
+		producer.Send("RPUSH jobs c")
+		time.Sleep(time.Second)
+		impatient.Send("LPOP jobs")
+		patient.Send("LPOP jobs")
+		time.Sleep(clientTimeout)
+		impatient.Conn.Close()
+		time.Sleep(time.Second)
+		heal()
+		if got := fmt.Sprint(producer.Reply(), " ", patient.Reply(), " ", patient.Get("LLEN jobs")); got != ":3 a :2" {
+			t.Error(got)
+		}
+	})
+}

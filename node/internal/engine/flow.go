@@ -22,6 +22,8 @@ import (
 type Flow struct {
 	// Memory is the clients' memory; nil: they have no limit.
 	Memory *flow.Budget
+	// Pops is closed while commits are stalled, see onlycopy.go.
+	Pops flow.Gate
 	// Waits counts how often a command or a key has begun to wait.
 	Waits atomic.Uint64
 
@@ -35,7 +37,11 @@ type Flow struct {
 }
 
 func newFlow(e *Engine) Flow {
-	return Flow{lock: e, keys: map[watchKey]*flow.Ticket{}, serveKey: func(k watchKey) {
+	advancing := func(int64) bool {
+		t := e.shown.term.Load()
+		return t == nil || !t.Stalled()
+	}
+	return Flow{Pops: flow.Gate{Open: advancing}, lock: e, keys: map[watchKey]*flow.Ticket{}, serveKey: func(k watchKey) {
 		e.wake(k.db, []byte(k.key))
 		e.serveNow(time.Now())
 	}}
@@ -46,6 +52,10 @@ func newFlow(e *Engine) Flow {
 // The result is valid until the next call.
 func (f *Flow) gatesFor(s *Session, cmd *command.Command, args [][]byte, made int64) []*flow.Gate {
 	f.gates = f.gates[:0]
+	// Not Clear: if new pops lined up behind the woken ones, busy workers would keep the queue alive after the stall.
+	if s.mayPop(cmd, args) && !f.Pops.Open(0) {
+		f.gates = append(f.gates, &f.Pops)
+	}
 	if s.memory != nil && f.Memory.Tight() && f.turn != s {
 		if g := f.memoryGate(s, cmd, args, s.memory.Room()-made); g != nil {
 			f.gates = append(f.gates, g)

@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"slices"
 	"time"
 
 	"github.com/redoubtdb/redoubt/node/command"
@@ -8,7 +9,7 @@ import (
 
 // The reply to a pop is the only copy of its element. If the pop commits after its client has left, the element is lost,
 // whereas a pop that never commits loses nothing. So such a unit has a deadline, after which a deposed primary would
-// rather reload than commit it (package kept).
+// rather reload than commit it (package kept). And while commits are stalled, it waits at Flow.Pops before it runs.
 //
 // A transaction or script can pop with GET and DEL, so any unit counts that writes and has read stored values. Counting
 // too many costs only a reload after an outage.
@@ -21,6 +22,25 @@ const clientPatience = 3 * time.Second
 // their commands decide.
 func (k replyKinds) hasValues(cmd *command.Command, args [][]byte) bool {
 	return cmd.Flags&(command.Write|command.ReadOnly) != 0 && k.of(cmd, args) != replyShort
+}
+
+// mayPop reports whether a request would now run a unit that may get a deadline.
+func (s *Session) mayPop(cmd *command.Command, args [][]byte) bool {
+	if cmd.Flags&(command.Write|command.RunScript|command.RunQueue) == 0 || s.queues(cmd) {
+		return false
+	}
+
+	kinds, tx := s.e.replyKinds, s.tx
+	switch {
+	case cmd.Flags&command.Write != 0:
+		return kinds.hasValues(cmd, args)
+	case cmd.Flags&command.RunScript != 0:
+		return mayWriteByScript(s.flagsOf(cmd, args))
+	case tx == nil:
+		return false
+	}
+	reads := func(q queued) bool { return kinds.hasValues(q.cmd, q.args) || q.cmd.Flags&command.RunScript != 0 }
+	return tx.scripts || tx.flags&command.Write != 0 && slices.ContainsFunc(tx.commands, reads)
 }
 
 // replyDeadline is until when the client may still get a reply from the next term.

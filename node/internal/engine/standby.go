@@ -44,6 +44,9 @@ func (s *Standby) Abort(why error) { s.End(why) }
 // Committed implements Term: everything that is applied.
 func (s *Standby) Committed() uint64 { return s.AppliedSeq() }
 
+// Stalled implements Term.
+func (s *Standby) Stalled() bool { return false }
+
 // Full implements Term.
 func (s *Standby) Full() bool { return false }
 

@@ -26,6 +26,9 @@ type Term interface {
 	Abort(why error)
 	// Committed is the last entry that is durable.
 	Committed() uint64
+	// Stalled reports whether entries have waited unusually long without any commit. Flow.Pops must be signalled
+	// after each commit.
+	Stalled() bool
 	// Full tells whether so much waits to be committed or sealed that nothing which may add to it is to run
 	// before WaitRoom has returned.
 	Full() bool

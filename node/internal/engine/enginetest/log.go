@@ -23,6 +23,8 @@ type Log struct {
 	Corked atomic.Bool // the last argument of Cork
 	Filled atomic.Bool // once set, the log stays full
 
+	stalled atomic.Bool
+
 	e *engine.Engine
 
 	mu      sync.Mutex
@@ -106,6 +108,15 @@ func (l *Log) Committed() uint64 {
 	return l.done
 }
 
+// Stalled implements engine.Term.
+func (l *Log) Stalled() bool { return l.stalled.Load() }
+
+// Stall is Hold for so long that the engine notices.
+func (l *Log) Stall() {
+	l.Hold()
+	l.stalled.Store(true)
+}
+
 // Full implements engine.Term.
 func (l *Log) Full() bool { return l.Filled.Load() }
 
@@ -133,6 +144,8 @@ func (l *Log) Release() {
 	defer l.mu.Unlock()
 	l.held = false
 	l.commit()
+	l.stalled.Store(false)
+	l.e.Flow.Pops.Signal()
 }
 
 // Refuse makes Admit answer err.
