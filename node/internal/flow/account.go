@@ -144,11 +144,13 @@ func (a *Account) repay(o *overdraft) {
 	}
 }
 
-// Finished notes that the connection has no unfinished request or transaction. It keeps its overdraft only if
-// state such as subscriptions has filled the budget, so that no second connection can add to that.
-func (a *Account) Finished() {
+// Finished notes that the connection has no unfinished request or transaction, and so many bytes of state such as
+// subscriptions. It keeps its overdraft only if that state has helped to fill the budget, so that no second connection
+// can add to it. Otherwise the budget may be full of half-read requests, which need the overdraft to finish.
+func (a *Account) Finished(state int64) {
 	b := a.budget
-	if o := a.overdraft(); o != nil && b.total.Load()-b.replies.Load() < b.limit() {
+	o := a.overdraft()
+	if o != nil && (state <= b.Allowance() || b.total.Load()-b.replies.Load() < b.limit()) {
 		a.repay(o)
 	}
 }

@@ -541,6 +541,28 @@ func TestSteadyReadersAreNotEvicted(t *testing.T) {
 	})
 }
 
+// A finished request must pass the overdraft on, and leave no buffer behind, although other input still fills the budget.
+func TestOverdraftEndsWithItsRequest(t *testing.T) {
+	underBudget(t, func(t *testing.T, s *served) {
+		var peers []*peer
+		for s.Memory() < testBudget {
+			p := s.peer()
+			p.do("PING", "+PONG")
+			peers = append(peers, p)
+		}
+
+		began, before := time.Now(), s.Memory()
+		for _, p := range peers[:20] {
+			p.do(setOfSize("k", 20_000), "+OK")
+		}
+		synctest.Wait()
+		if waited, grown := time.Since(began), s.Memory()-before; waited > 0 || grown > 20_000 {
+			t.Errorf("the clients have waited for %v, and take %d bytes more", waited, grown)
+		}
+		s.wantNoLosses()
+	})
+}
+
 func TestProtectedClientBlocksNoOther(t *testing.T) {
 	underBudget(t, func(t *testing.T, s *served) {
 		protected := s.peer()

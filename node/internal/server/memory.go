@@ -57,12 +57,13 @@ func (c *conn) weigh() {
 func (c *conn) trim() {
 	budget := c.srv.memory
 	c.stopWaitingForInput()
-	c.rd.SetFrugal(budget.Tight() && budget.Allowance() < longCommand && !c.mem.Overdrawn())
+	finished := c.rd.Buffered() == 0 && !c.session.InTransaction()
+	c.rd.SetFrugal(budget.Tight() && budget.Allowance() < longCommand && (finished || !c.mem.Overdrawn()))
 	c.rd.Trim()
 	c.bufferSize.Store(int64(c.rd.Size()))
 	c.weigh()
-	if c.rd.Buffered() == 0 && !c.session.InTransaction() {
-		c.mem.Finished()
+	if finished {
+		c.mem.Finished(c.session.Memory())
 	}
 }
 
