@@ -18,13 +18,13 @@ func TestAllListsEveryVariantOnce(t *testing.T) {
 	listed := map[Variant]bool{}
 	covered := map[int]bool{}
 	for _, i := range All() {
-		if listed[i.Variant] || i.What == "" || i.Invariant < 1 || i.Invariant > 11 && !slices.Contains([]int{14, 19, 20, 22, 23, 24}, i.Invariant) {
+		if listed[i.Variant] || i.What == "" || i.Invariant < 1 || i.Invariant > 11 && !slices.Contains([]int{14, 19, 20, 22, 23, 24, 27}, i.Invariant) {
 			t.Errorf("%+v", i)
 		}
 		listed[i.Variant], covered[i.Invariant] = true, true
 	}
-	if len(covered) != 17 {
-		t.Errorf("of invariants 1 to 11, 14, 19, 20 and 22 to 24, these are broken by a variant: %v", covered)
+	if len(covered) != 18 {
+		t.Errorf("of invariants 1 to 11, 14, 19, 20, 22 to 24 and 27, these are broken by a variant: %v", covered)
 	}
 	for name, v := range constants(t) {
 		if !listed[v] {

@@ -22,6 +22,7 @@ const (
 	KeptBySeq        Variant = "kept-by-seq"
 	NewerFormat      Variant = "newer-format"
 	JoinedRequest    Variant = "joined-request"
+	UnawaitedMemory  Variant = "unawaited-memory"
 
 	UnorderedAppend    Variant = "unordered-append"
 	AnyPredecessor     Variant = "any-predecessor"
@@ -80,7 +81,8 @@ type Info struct {
 // Staged reports whether the variant shows only in an arranged sequence of events. The simulation has a
 // scenario for each of these, and random faults are not expected to find them.
 func (v Variant) Staged() bool {
-	return v == AnyPredecessor || v == GapRetried || v == LateAnswerBelieved || v == UncountedFlights || v == KeptBySeq
+	return v == AnyPredecessor || v == GapRetried || v == LateAnswerBelieved || v == UncountedFlights || v == KeptBySeq ||
+		v == UnawaitedMemory
 }
 
 // Sharded reports whether the variant shows only while slots move between shards.
@@ -170,5 +172,6 @@ func All() []Info {
 		{UnsavedRewind, 24, "a deposed region rewinds without setting its log aside"},
 		{EarlyCopy, 24, "a promoted region copies its log before the other region has rejoined"},
 		{ForgottenPromotion, 24, "a region that rejoins ignores that its own promotion had already forked the log"},
+		{UnawaitedMemory, 27, "commands run although the clients' memory has no room for their replies"},
 	}
 }

@@ -137,6 +137,9 @@ func (l alarmLog) Write(line []byte) (int, error) {
 	if bytes.Contains(line, []byte("verification found a difference")) {
 		l.r.env.Report("verification", "%s", line)
 	}
+	if logsEviction(line) && l.r.plan.tinyBudgets && !l.r.clientsStall.Load() {
+		l.r.env.Report(checkBudgets, "%s", line)
+	}
 	return l.r.result.log.Write(line)
 }
 

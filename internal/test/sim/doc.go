@@ -41,6 +41,13 @@
 // follow MOVED. The logs of all shards are compared after each fault, and at the end the resharding must finish
 // with every slot and key on one shard. TestBrokenMigrationsAreFound covers the variants of the migration.
 //
+// # Tiny budgets
+//
+// TestSimulationWithTinyBudgets and its sharded twin run shorter rounds in which maxmemory-clients is 256 KiB, and
+// workload.Jobs keeps it full (budgets.go). Clients must have waited, none may be evicted unless a fault stalls it,
+// and every job that was pushed must be delivered or queued. There, a pop whose connection a fault has closed excuses one job.
+// TestBusyQueueLosesNoJobInFailovers excuses none, because its forwarding node survives.
+//
 // # The model test
 //
 // TestOperationsEqualModel mixes a client's commands with reshardings, snapshots, restores, recoveries and failovers.

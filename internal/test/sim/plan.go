@@ -20,7 +20,8 @@ type plan struct {
 	workloads []string
 	steps     []step
 
-	replyBudget int // bytes of stored replies; 0: the default
+	tinyBudgets bool // see withTinyBudgets
+	replyBudget int  // bytes of stored replies; 0: the default
 
 	shards  int      // at the start; 0: one standalone shard, and no resharding
 	nodes   int      // of each of those shards
@@ -52,6 +53,9 @@ func (p plan) String() string {
 	}
 	if p.replyBudget > 0 {
 		text += ", one stored reply at a time"
+	}
+	if p.tinyBudgets {
+		text += ", tiny budgets"
 	}
 	if p.shards > 0 {
 		text += fmt.Sprintf(", %d shards of %d nodes on %d etcd clusters", p.shards, p.nodes, 1+len(p.etcds))

@@ -25,7 +25,8 @@ type result struct {
 	operations    int   // that were checked
 	writes        int64 // acknowledged
 	snapshots     int
-	elapsed       time.Duration // virtual
+	queue         *workload.Jobs // nil: the budgets are not tiny
+	elapsed       time.Duration  // virtual
 
 	log     bytes.Buffer // of the faults and the nodes
 	history bytes.Buffer // of the clients

@@ -8,7 +8,9 @@ import (
 	"log/slog"
 	"math/rand/v2"
 	"slices"
+	"strconv"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -68,6 +70,8 @@ type round struct {
 	cluster   *Sharded
 	watch     *resharder.Watch
 	resharder *resharder.Resharder
+
+	clientsStall atomic.Bool // by the present fault
 
 	mu     sync.Mutex
 	shards []*member // by number
@@ -151,11 +155,17 @@ func (r *round) start(t *testing.T) (err error) {
 		c.StoredReplyBudget = r.plan.replyBudget
 		c.VerifyInterval = verifyEvery
 		c.Snapshots.ScrubInterval, c.Snapshots.ScrubRate = 5*time.Second, 8<<20
+		if r.plan.tinyBudgets {
+			c.MaxMemoryClients = strconv.Itoa(tinyClientMemory)
+		}
 	})
 	r.World, r.admin, r.log = shards[0].World, shards[0].Admin, shards[0].log
 	r.env.Targets, r.env.Dial = targets(shards[0]), r.Process(clientHost, Cluster).Network.DialContext
 	r.env.Login = shards[0].login
 	r.loads = slices.DeleteFunc(workload.All(r.env), func(w workload.Workload) bool { return !slices.Contains(r.plan.workloads, w.Name()) })
+	if r.plan.tinyBudgets {
+		r.startJobs()
+	}
 	if r.plan.encrypted {
 		r.keys = keyring.New(keytest.Open(t, masterKeys...), r.admin.Store, Cluster)
 	}
@@ -267,6 +277,7 @@ func (r *round) underLoad(ctx context.Context) error {
 func (r *round) step(ctx context.Context, i int) error {
 	s := r.plan.steps[i]
 	f := &fault{round: r, rand: rand.New(rand.NewPCG(r.plan.seed, uint64(1+i)))}
+	r.clientsStall.Store(s.stallsClients())
 	err := f.aim(ctx, s.at)
 	if err == nil {
 		err = r.watch.WhileInUse(ctx, f.number, func(ctx context.Context) error { return f.inject(ctx, s) })
@@ -280,6 +291,7 @@ func (r *round) step(ctx context.Context, i int) error {
 	if err := r.awaitHealthy(ctx); err != nil {
 		return fmt.Errorf("after %v: %w", s, err)
 	}
+	r.clientsStall.Store(false)
 	if err := r.checkMoves(ctx); err != nil {
 		return err
 	}

@@ -25,6 +25,7 @@ var scenes = map[broken.Variant]func(*scene) error{
 	broken.GapRetried:         lostPredecessor,
 	broken.LateAnswerBelieved: retryAfterTrim,
 	broken.UncountedFlights:   flightsFillTheHead,
+	broken.UnawaitedMemory:    busyQueue,
 }
 
 // stagedElsewhere names the test, in a package's broken_test.go, of each variant that shows without a whole node.

@@ -88,7 +88,7 @@ var plan = []rule{
 
 	// The race detector makes these five to ten times slower. They are single-threaded, except for the
 	// simulations, whose nodes run with the race detector in the tests of package node.
-	{pkg: "internal/test/sim", tests: "TestSimulation|TestShardedSimulation", kind: compute, inCore: true},
+	{pkg: "internal/test/sim", tests: "TestSimulation|TestShardedSimulation|TestSimulationWithTinyBudgets|TestBusyQueueLosesNoJobInFailovers", kind: compute, inCore: true},
 	{pkg: "internal/test/sim", kind: compute},
 	{pkg: "internal/test/placement", kind: compute},
 	{pkg: "internal/test/s3usage", kind: compute},

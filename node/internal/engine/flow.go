@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/redoubtdb/redoubt/internal/base/broken"
 	"github.com/redoubtdb/redoubt/node/command"
 	"github.com/redoubtdb/redoubt/node/internal/flow"
 	"github.com/redoubtdb/redoubt/node/internal/pubsub/broker"
@@ -56,7 +57,7 @@ func (f *Flow) gatesFor(s *Session, cmd *command.Command, args [][]byte, made in
 	if s.mayPop(cmd, args) && !f.Pops.Open(0) {
 		f.gates = append(f.gates, &f.Pops)
 	}
-	if s.memory != nil && f.Memory.Tight() && f.turn != s {
+	if s.memory != nil && f.Memory.Tight() && f.turn != s && !broken.Is(broken.UnawaitedMemory) {
 		if g := f.memoryGate(s, cmd, args, s.memory.Room()-made); g != nil {
 			f.gates = append(f.gates, g)
 		}
