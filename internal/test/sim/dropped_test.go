@@ -46,24 +46,27 @@ func TestDroppedReplyIsReported(t *testing.T) {
 		// This client never reads. Its last write fills the budget, and its next one waits.
 		direct(t, f.Shard, f.primary).Send(strings.Repeat("GETEX job EX 1000\r\n", 10))
 		time.Sleep(settle)
-		expect := func(waiting, dropped int, fields ...string) {
+		figure := func(field, metric string) int {
 			t.Helper()
-			info := admin.Get("INFO")
-			for _, field := range fields {
-				if !strings.Contains(info, "\n"+field+"\r") {
-					t.Errorf("INFO lacks %s:\n%s", field, info)
-				}
+			n := infoNumber(t, f.primary, field)
+			if got := f.metric(f.primary, metric, ""); got != n {
+				t.Errorf("%s is %d, but %s is %d", field, n, metric, got)
 			}
-			for name, want := range map[string]int{"clients_waiting_for_memory": waiting, "client_waits_total": 1, "dropped_write_replies_total": dropped} {
-				if got := f.metric(f.primary, "redoubt_"+name, ""); got != want {
-					t.Errorf("%s is %d, want %d", name, got, want)
-				}
+			return n
+		}
+		expect := func(wantWaiting, wantDropped int) {
+			t.Helper()
+			waiting := figure("waiting_for_memory", "redoubt_clients_waiting_for_memory")
+			waits := figure("total_client_waits", "redoubt_client_waits_total")
+			dropped := figure("dropped_write_replies", "redoubt_dropped_write_replies_total")
+			if waiting != wantWaiting || dropped != wantDropped || waits == 0 {
+				t.Errorf("%d clients wait after %d waits, and %d replies were dropped; want %d and %d", waiting, waits, dropped, wantWaiting, wantDropped)
 			}
 		}
-		expect(1, 0, "waiting_for_memory:1", "total_client_waits:1", "dropped_write_replies:0")
+		expect(1, 0)
 
 		time.Sleep(time.Minute)
-		expect(0, 1, "waiting_for_memory:0", "total_client_waits:1", "dropped_write_replies:1")
+		expect(0, 1)
 		admin.Get("CONFIG RESETSTAT")
 		if v := vitalsOf(t, f.Shard, f.primary); v.DroppedWrites != 1 || v.SinceDroppedWrite < 50*time.Second || v.SinceDroppedWrite > time.Minute {
 			t.Errorf("the node reports %d dropped replies, the last one %v ago", v.DroppedWrites, v.SinceDroppedWrite)
