@@ -37,7 +37,7 @@
 //   - TLS handshakes and sidecars' hellos (half of that): one of over 16 KiB is closed. No command has run on it.
 //   - Stored replies (8 MiB): writes wait, as above. A reply stops counting 2 s after its commit. Beyond 32 MiB, the
 //     oldest of those are dropped, and a crash then closes their connections.
-//   - Writes that wait for their commit (64 MiB): further writes wait.
+//   - Writes that wait for their commit (64 MiB): further writes wait. While commits stall, pops wait at once.
 //   - The log head (head-limit): writes are throttled, and refused with LOGFULL before they run once no room is left.
 //   - maxmemory: keys are evicted as its policy says, or a write is refused with OOM before it runs.
 //   - maxclients, and the reserve for links: a new connection is refused.

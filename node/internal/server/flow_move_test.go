@@ -35,7 +35,8 @@ func TestWaitingRequestsMove(t *testing.T) {
 				client, served := net.Pipe()
 				defer client.Close()
 				var rest []byte
-				s.welcome(served, Arrival{Primary: true, Moved: func(_ net.Conn, _ json.RawMessage, early []byte) { rest = early }})
+				moved := false
+				s.welcome(served, Arrival{Primary: true, Moved: func(_ net.Conn, _ json.RawMessage, early []byte) { rest, moved = early, true }})
 				go func() { _, _ = io.WriteString(client, c.request) }()
 				synctest.Wait()
 				if c.wantRest != "" && s.Waiting() != 1 {
@@ -47,8 +48,8 @@ func TestWaitingRequestsMove(t *testing.T) {
 				s.log.StepDown()
 				s.EndOfTerm()
 				synctest.Wait()
-				if string(rest) != c.wantRest || time.Since(began) > 0 {
-					t.Errorf("after %v, %d bytes have moved: %.60q", time.Since(began), len(rest), rest)
+				if moved != (c.wantRest != "") || string(rest) != c.wantRest || time.Since(began) > 0 {
+					t.Errorf("after %v, moved: %v, with %d bytes: %.60q", time.Since(began), moved, len(rest), rest)
 				}
 			})
 		})

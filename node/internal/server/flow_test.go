@@ -2,6 +2,7 @@ package server
 
 import (
 	"bufio"
+	"bytes"
 	"fmt"
 	"io"
 	"net"
@@ -16,7 +17,9 @@ import (
 
 	"github.com/redoubtdb/redoubt/internal/storage/level"
 	"github.com/redoubtdb/redoubt/internal/test/bubble"
+	"github.com/redoubtdb/redoubt/node/internal/engine"
 	"github.com/redoubtdb/redoubt/node/internal/flow"
+	"github.com/redoubtdb/redoubt/node/resp"
 )
 
 // These tests run in virtual time, over pipes without a buffer: a reply takes memory until its client reads it.
@@ -207,6 +210,41 @@ func TestWorkersWaitAndLoseNoJob(t *testing.T) {
 	}
 }
 
+// sleeper is a client whose goroutine never runs after it has blocked.
+type sleeper struct{ engine.Client }
+
+func (sleeper) Sleep(time.Time) {}
+func (sleeper) Wake()           {}
+func (sleeper) Gone() bool      { return false }
+
+// One push serves all blocked clients under one hold of the lock, before any of them can account for its reply.
+func TestAnswersCountAtOnce(t *testing.T) {
+	const workers = 50
+	underBudget(t, func(t *testing.T, s *served) {
+		e := s.engine
+		for range workers {
+			var account flow.Account
+			account.Open(s.memory)
+			session := e.NewSession(0, engine.Peer{}, &sleeper{})
+			session.WaitIn(&account)
+			defer session.StopWaiting()
+			e.Lock()
+			b := e.Begin(time.Now())
+			_, err := e.Run(session, &resp.Writer{}, bytes.Fields([]byte("BLPOP q 0")))
+			b.End(session)
+			e.Unlock()
+			b.Answered()
+			noError(t, err)
+		}
+		s.peer().do(eachElement(workers, testJob, "redis.call('RPUSH', 'q', v)"), "$-1")
+		p := s.peer()
+		p.send("LLEN q")
+		if left, _ := strconv.Atoi(p.reply()[1:]); left < workers-testBudget/testJob-1 || left == workers {
+			t.Errorf("%d of %d jobs are left", left, workers)
+		}
+	})
+}
+
 func TestOldestCommandRunsFirst(t *testing.T) {
 	underBudget(t, func(t *testing.T, s *served) {
 		s.peer().do(eachElement(4, 0, "redis.call('RPUSH', 'q', string.rep('v', 100000+i))"), "$-1")
@@ -270,7 +308,10 @@ func TestAllowanceIsCumulative(t *testing.T) {
 		s.peer().do("SETRANGE k 999 x", ":1000")
 		s.fillBudget()
 		before := s.Memory()
-		s.peer().sendAndSettle(strings.Repeat("GET k\r\n", 2000))
+		p := s.peer()
+		for range 2000 {
+			p.sendAndSettle("GET k")
+		}
 		if grown := s.Memory() - before; grown > 256<<10 {
 			t.Errorf("a client took %d bytes of a full budget", grown)
 		}
