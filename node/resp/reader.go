@@ -120,8 +120,8 @@ func (r *Reader) Saturated() bool {
 // Arguments that Next has returned are invalid from then on.
 func (r *Reader) Trim() {
 	switch waiting := r.Buffered(); {
-	case r.frugal && waiting == 0 && len(r.buf) > minBuffer:
-		r.replace(minBuffer)
+	case r.frugal && len(r.buf) > max(4*waiting, minBuffer) && !r.discarding:
+		r.replace(max(2*waiting, minBuffer))
 	case len(r.buf) > keepBuffer && len(r.buf) > 4*waiting:
 		r.replace(max(2*waiting, busyBuffer))
 	}

@@ -247,6 +247,9 @@ func (c *conn) runBuffered() error {
 		}
 		c.share(c.rd)
 		c.weigh()
+		if err := c.checkAbandoned(); err != nil {
+			return err
+		}
 		c.prepare()
 		if err := c.runBatch(0); err != nil || len(c.ends) == 0 {
 			return err

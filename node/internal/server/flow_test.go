@@ -683,3 +683,53 @@ func TestInputEndsWhileWaiting(t *testing.T) {
 		other.do("EXISTS n", ":0")
 	})
 }
+
+// The node does not read a request that waits, so it learns that the client has left only after the whole of it.
+func TestAbandonedUploadDoesNotRun(t *testing.T) {
+	underBudget(t, func(t *testing.T, s *served) {
+		var hog flow.Account
+		hog.Open(s.memory)
+		hog.Reserve(&flow.Ticket{}, testBudget)
+		gone := s.sendAndEnd(Arrival{}, setOfSize("k", testJob), io.EOF)
+		patient := s.peer()
+		go patient.send(setOfSize("other", testJob))
+		time.Sleep(time.Second)
+		s.peer().do("SET k newer", "+OK")
+
+		hog.Close()
+		if got := gone(); got != "" {
+			t.Errorf("the abandoned write got %q", got)
+		}
+		patient.want("+OK")
+		patient.do("GET k", "newer")
+	})
+}
+
+// Each write of the client ends within a command, so its read buffer is never empty.
+func TestOverdraftEndsWithinAStream(t *testing.T) {
+	underBudget(t, func(t *testing.T, s *served) {
+		var hog flow.Account
+		hog.Open(s.memory)
+		hog.Weigh(testBudget, 0)
+		defer hog.Close()
+		for range 500 { // an ordinary read buffer now exceeds the allowance
+			new(flow.Account).Open(s.memory)
+		}
+		stream := s.peer()
+		go func() { _, _ = io.Copy(io.Discard, stream) }()
+		_, _ = io.WriteString(stream, "*4"+setOfSize("k", 1_000_000)[2:]+"\r\n$2\r\nNX\r\nPI")
+		go func() {
+			for err := error(nil); err == nil; time.Sleep(time.Millisecond) {
+				_, err = io.WriteString(stream, "NG\r\n"+strings.Repeat("PING\r\n", 1000)+"PI")
+			}
+		}()
+
+		began := time.Now()
+		s.peer().do(setOfSize("other", testJob), "+OK")
+		if waited := time.Since(began); waited > time.Second {
+			t.Errorf("another upload waited for %v", waited)
+		}
+		s.Close()
+		time.Sleep(time.Second)
+	})
+}

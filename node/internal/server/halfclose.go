@@ -16,6 +16,9 @@ import (
 
 func (b *batch) halfClosed() bool { return !b.finishBy.IsZero() }
 
+// giveUp notes that the input has ended during a wait for a budget.
+func (b *batch) giveUp() { b.gaveUp, b.finishBy = true, time.Now().Add(halfCloseGrace) }
+
 // mustStopAt reports whether a half-closed connection ends before a command.
 func (c *conn) mustStopAt(args [][]byte) bool {
 	return c.session.IsBlockingPop(args) || c.gaveUp && c.session.MayWrite(args)

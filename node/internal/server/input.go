@@ -2,6 +2,7 @@ package server
 
 import (
 	"context"
+	"errors"
 	"os"
 	"sync/atomic"
 	"time"
@@ -16,6 +17,13 @@ import (
 // loginBuffer is the least allowance for the read buffer, so that a login never waits.
 const loginBuffer = 4 << 10
 
+const (
+	// longWait is the wait for a request's memory after which its client may have timed out.
+	longWait = 500 * time.Millisecond
+	// endFollows is how soon after such a request the end of the input arrives, if its client has left.
+	endFollows = 2 * time.Millisecond
+)
+
 // waits is what a connection needs only once it has waited for something.
 type waits struct {
 	bell  chan struct{} // capacity 1: something below may have changed
@@ -24,6 +32,7 @@ type waits struct {
 
 	input   *flow.Ticket // for the read buffer; nil: it needs no more
 	unheard atomic.Bool  // it waits with that ticket
+	delayed bool         // the request that is being read has waited for longWait
 }
 
 // waiting returns the connection's waits. Only its goroutine calls it, or the engine on its behalf.
@@ -59,8 +68,14 @@ func (c *conn) limits() resp.Limits { return c.srv.cfg.limits(c.session.Evictabl
 // has to move.
 func (c *conn) reserveInput() error {
 	return c.reserve(func() error {
+		began := time.Now()
 		c.reading.Store(true)
-		defer c.reading.Store(false)
+		defer func() {
+			c.reading.Store(false)
+			if time.Since(began) >= longWait {
+				c.waiting().delayed = true
+			}
+		}()
 		if c.mustMove() {
 			c.woken.Store(true)
 			return os.ErrDeadlineExceeded
@@ -107,6 +122,31 @@ func (c *conn) reserve(wait func() error) error {
 		}
 	}
 	c.reserved, w.input = need, nil
+	return nil
+}
+
+// checkAbandoned precedes a batch. If its request has waited long to be read, the client's close is still queued behind
+// it. Such a write must not run, because it could overwrite what the client has written since on another connection.
+func (c *conn) checkAbandoned() error {
+	w := c.waits.Load()
+	if w == nil || !w.delayed || len(c.ends) == 0 {
+		return nil
+	}
+	w.delayed = false
+	c.alone()
+	c.keepRest(0)
+	c.Sleep(time.Now().Add(endFollows))
+
+	var err error
+	for err == nil && c.rd.Buffered() < longCommand {
+		err = c.readAhead(c.protocolErr != nil)
+	}
+	switch {
+	case endOfInput(err):
+		c.giveUp()
+	case !errors.Is(err, os.ErrDeadlineExceeded):
+		return err
+	}
 	return nil
 }
 

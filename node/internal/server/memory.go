@@ -57,7 +57,8 @@ func (c *conn) weigh() {
 func (c *conn) trim() {
 	budget := c.srv.memory
 	c.stopWaitingForInput()
-	finished := c.rd.Buffered() == 0 && !c.session.InTransaction()
+	// A client that streams small commands may never leave the buffer empty.
+	finished := int64(c.rd.Buffered()) <= budget.Allowance()/2 && c.reserved == 0 && !c.session.InTransaction()
 	c.rd.SetFrugal(budget.Tight() && budget.Allowance() < longCommand && (finished || !c.mem.Overdrawn()))
 	c.rd.Trim()
 	c.bufferSize.Store(int64(c.rd.Size()))

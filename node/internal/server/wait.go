@@ -150,8 +150,7 @@ func (c *conn) awaitTurn(next int, unreadable bool) error {
 		}
 	}
 	if err == nil || endOfInput(err) {
-		c.gaveUp = true
-		c.finishBy = time.Now().Add(halfCloseGrace)
+		c.giveUp()
 		if c.mustStopAt(c.command(next)) {
 			return io.EOF
 		}
