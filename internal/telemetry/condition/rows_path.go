@@ -138,7 +138,7 @@ var pathRows = []Row{
 		Impact: "The write took effect, but its client got a connection error. If it was a pop, the job has left its queue and no worker has it. If the client retried, the write ran twice.",
 		Advice: "Check whether a job was lost. Then fix the client that does not read its replies, or raise the limit that closed it.",
 		Steps: []string{
-			"Search the named node's log for `closed a client before it had read the reply`. The line has the client's address and the limit, and is logged at most once a minute.",
+			"Search the named node's log for `closed a client before it had read the reply`. The line has the limit, and the client's user, name and address, and is logged at most once a minute.",
 			"If that client pops jobs, push those that it never received again. The [history of the queue's key](change-data-capture.md#show-the-history-of-a-key) shows what was pushed and popped at that time.",
 			"If the limit is `maxmemory-clients`, the client stopped reading for seconds while the clients' memory was full. " +
 				"Look for a paused process or a slow network. If that cannot be avoided, [raise the limit](sizing.md#memory).",

@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"context"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -127,7 +128,7 @@ func argumentsSize(args [][]byte) (size int64) {
 // admit reports whether a command may run. If not, its client is postponed. If it sets command.Ctx.Deferred,
 // endDeferredPop must follow the command.
 func (f *Flow) admit(s *Session, out *resp.Writer, cmd *command.Command, args [][]byte) bool {
-	if s.client == nil {
+	if s.client == nil || s.overrun {
 		return true
 	}
 	gates, grows := f.gatesFor(s, cmd, args, int64(out.Len())), f.growsState(s, cmd)
@@ -275,6 +276,14 @@ func (f *Flow) retryKey(k watchKey, t *flow.Ticket) {
 	f.serveKey(k)
 	f.passed = append(f.passed, k)
 	f.sweep()
+}
+
+// awaitMemory is for a command that makes its reply in the background. The lock is not held.
+func (f *Flow) awaitMemory(ctx context.Context) error {
+	if f.Memory == nil || !f.Memory.Tight() {
+		return nil
+	}
+	return f.Memory.Commands.Await(ctx)
 }
 
 // charge adds replies that no connection has yet to the clients' memory, and returns n. The lock is not needed.

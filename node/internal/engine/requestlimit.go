@@ -46,3 +46,17 @@ func (b RequestBounds) checkTransaction(size, memory int64) error {
 	}
 	return nil
 }
+
+const errOverrun command.Error = "ERR the pipeline exceeds maxmemory-clients; read its replies before sending more"
+
+// SetOverrun says whether the client's unread replies and unexecuted requests have both reached their limits. It then
+// cannot finish sending, and would never read. So its commands are refused instead of waiting. The client's goroutine
+// calls it without the lock.
+func (s *Session) SetOverrun(yes bool) { s.overrun = yes }
+
+// refusedInOverrun reports whether a command gets errOverrun. Those that change the session, such as MULTI and SELECT,
+// must run: the client may start to read, and its later commands would then run in the wrong state.
+func refusedInOverrun(cmd *command.Command) bool {
+	const usesData = command.Write | command.ReadOnly | command.MayReplicate | command.RunScript | command.RunQueue
+	return cmd.Flags&usesData != 0
+}

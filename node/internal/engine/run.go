@@ -114,6 +114,9 @@ func (e *Engine) Run(s *Session, out *resp.Writer, args [][]byte) (Ran, error) {
 	if err == nil && s.client == nil && e.paused(s, cmd, args) {
 		err = errPaused
 	}
+	if err == nil && s.overrun && refusedInOverrun(cmd) {
+		err = errOverrun
+	}
 	switch {
 	case err == errForward:
 		return Ran{Outcome: Forward}, nil

@@ -22,7 +22,7 @@ func (e *Engine) initSearch() {
 	})
 	e.indexes.Host = e.builds
 	e.Search = searchcmd.New(searchcmd.Env{
-		Data: data, Builds: e.builds, HoldTimeout: e.Router.HoldTimeout,
+		Data: data, Builds: e.builds, HoldTimeout: e.Router.HoldTimeout, AwaitMemory: e.Flow.awaitMemory,
 		InWritingUnit: func() bool { return e.depth > 0 && !e.Unwritten() && e.admission.granted() },
 		ReadPoint: func(cmd *command.Command, args [][]byte) (uint64, error) {
 			if e.quarantined || e.term != nil && e.term.tainted {

@@ -115,6 +115,7 @@ type Session struct {
 	postponed        bool        // the command that is next waits for the end of CLIENT PAUSE
 	slowed           bool        // the command that is next is a login that has waited
 	redirectTarget   bool        // another client has named it in CLIENT TRACKING REDIRECT
+	overrun          bool        // see SetOverrun
 	largeReplies     uint8       // a bit for each of the last replies, see noteReply
 	affinity         Affinity
 	followsRedirects bool // CLIENT CAPA redirect, which RESET keeps
@@ -176,6 +177,15 @@ func (s *Session) ComesFrom(p Peer, id int64) {
 
 // ID is the client's number.
 func (s *Session) ID() int64 { return s.id }
+
+// Names returns the client's user, and the name that it has given itself, cut to a length that suits a log.
+// The lock is not held.
+func (s *Session) Names() (user, client string) {
+	const longest = 128
+	s.e.lock.Lock()
+	defer s.e.lock.Unlock()
+	return s.UserName(), s.name[:min(len(s.name), longest)]
+}
 
 // Peer is where the client is.
 func (s *Session) Peer() Peer { return s.peer }

@@ -37,7 +37,7 @@ func TestSessionStateIsClassified(t *testing.T) {
 		"waitMemory": unobserved, "listenMemory": unobserved, "watchMemory": unobserved, "memory": unobserved, "largeReplies": unobserved,
 		// About one command, which has either finished or runs again.
 		"ticket": unobserved, "loud": unobserved, "postponed": unobserved, "slowed": unobserved, "aside": unobserved, "heldUntil": unobserved,
-		"place": unobserved,
+		"place": unobserved, "overrun": unobserved,
 	}
 	for _, f := range reflect.VisibleFields(reflect.TypeFor[Session]()) {
 		if !f.Anonymous && classes[f.Name] == "" {

@@ -86,15 +86,17 @@ func (a *Account) wakeDrained(t *Ticket) {
 // Room is what the connection's unsent replies leave of its allowance. It may be negative.
 func (a *Account) Room() int64 { return a.budget.Allowance() - a.unsent.Load() }
 
+// OverShare reports whether the connection's own unsent replies can be the reason why it waits.
+func (a *Account) OverShare() bool { return a.unsent.Load() > a.budget.pipelineLimit() }
+
 // PassShare reports whether the connection may ask for more replies. If it has its share while the budget is tight,
 // t waits until the client has read them, or until no other connection wants the memory.
 func (a *Account) PassShare(t *Ticket) bool {
-	b := a.budget
-	if a.unsent.Load() <= b.pipelineLimit() || b.Pipelines.Pass(t) {
+	if !a.OverShare() || a.budget.Pipelines.Pass(t) {
 		return true
 	}
 	a.draining.Store(t)
-	if a.unsent.Load() <= b.pipelineLimit() { // the client has read meanwhile, and may have found no ticket to wake
+	if !a.OverShare() { // the client has read meanwhile, and may have found no ticket to wake
 		a.wakeDrained(t)
 	}
 	return false

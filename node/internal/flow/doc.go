@@ -33,7 +33,9 @@
 // This is what happens when each is full. Package relay lists the budgets of a relay.
 //
 //   - maxmemory-clients: clients wait, and stalled ones are evicted, as above. Pushes on a replica and the results of
-//     long searches cannot wait, so beyond Overflow their largest holders are evicted.
+//     searches on several shards cannot wait, so beyond Overflow their largest holders are evicted.
+//     A pipeline that has filled it with both replies and requests gets errors until its client reads.
+//   - Searches that load many documents (four; package searchcmd): further ones wait.
 //   - TLS handshakes and sidecars' hellos (half of that): one of over 16 KiB is closed. No command has run on it.
 //   - Stored replies (8 MiB): writes wait, as above. A reply stops counting 2 s after its commit. Beyond 32 MiB, the
 //     oldest of those are dropped, and a crash then closes their connections.

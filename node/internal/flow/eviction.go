@@ -133,7 +133,7 @@ func (p Pressure) Excused(holders []Holder) (replies int64) {
 
 // Overflow is the size of replies from which clients are evicted without patience. Commands cannot reach it: they
 // stop near the limit, and one reply is no larger than that. But no publisher waits for a replica's subscribers, and a
-// search makes its reply long after it was admitted.
+// search on several shards makes its reply long after it was admitted.
 func Overflow(limit int64) int64 { return 2*limit + limit/2 }
 
 // OverflowVictims returns the indexes of the holders to evict at once. It spares replies to writes.

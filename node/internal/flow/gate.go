@@ -2,6 +2,7 @@ package flow
 
 import (
 	"container/heap"
+	"context"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -101,6 +102,21 @@ func (g *Gate) tryPass(t *Ticket, take func()) bool {
 		take()
 	}
 	return true
+}
+
+// Await blocks until the caller has passed, or ctx ends.
+func (g *Gate) Await(ctx context.Context) error {
+	woken := make(chan struct{}, 1)
+	t := &Ticket{Wake: func() { woken <- struct{}{} }} // once for each Pass
+	defer t.StepAside()
+	for !g.Pass(t) {
+		select {
+		case <-woken:
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		}
+	}
+	return nil
 }
 
 // Join puts t in the queue, even if it could pass. It is woken in its turn.

@@ -322,13 +322,14 @@ func (c *conn) advance(next int) (int, engine.Outcome, error) {
 	case c.executed.unanswered:
 		return c.respond()
 	case c.halfClosed() && c.mustStopAt(c.command(next)):
-		return next, engine.Answered, io.EOF
+		return next, engine.Answered, c.stopHalfClosed()
 	case c.mustMove():
 		return next, engine.Forward, nil
 	}
 	if err := c.awaitRoom(next); err != nil {
 		return next, engine.Answered, err
 	}
+	c.checkOverrun()
 	c.w.Limit, c.w.Later = c.srv.cfg.ReplyLimit(), true
 	if c.joinsGroup(next) {
 		return next, engine.Answered, errGrouped

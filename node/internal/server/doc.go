@@ -16,6 +16,7 @@
 //	fresh                 a client that waits until its read cannot be stale
 //	memory, settings      what clients may take
 //	input                 a client that waits for the memory of its request
+//	overrun               a pipeline that can never fit
 //	evictor               which stalled clients are closed
 //
 // On Linux, connections are served by event loops (loop.go). Elsewhere each has a goroutine that reads and runs

@@ -138,7 +138,7 @@ func (e *evictor) followProgress(conns []*conn, holders []flow.Holder) {
 
 		// Input that waits for the node is not the client's fault, unless its own unread replies are the reason.
 		var awaited int64
-		if c.parked.Load() || c.awaitsClient.Load() || h.RepliesStalled > 0 && !h.Unheard {
+		if c.parked.Load() || c.awaitsClient.Load() || h.RepliesStalled > 0 && !h.Unheard && c.mem.OverShare() {
 			awaited = h.Input
 		}
 		h.InputStalled = p.input.Check(c.heard.Load(), awaited)
@@ -170,7 +170,12 @@ func (s *Server) noteDroppedWrite(c *conn, why error) {
 	s.evictor.lastDrop.Store(&now) // first, so that a counted drop has a time
 	s.evictor.droppedWrites.Add(1)
 	if mayWarn(&s.warnedDrop) {
+		limit := "client-output-buffer-limit"
+		if errors.Is(why, errEvicted) {
+			limit = "maxmemory-clients"
+		}
+		user, name := c.session.Names()
 		s.log.Warn("closed a client before it had read the reply to a committed write; further cases are logged once a minute",
-			"addr", c.session.Peer().Addr, "err", why)
+			"limit", limit, "addr", c.session.Peer().Addr, "user", user, "name", name)
 	}
 }

@@ -344,6 +344,64 @@ func TestPipelineIsSentBeforeItIsRead(t *testing.T) {
 	}
 }
 
+// Both its requests and its replies are several times the budget, so it cannot be served. But it loses no job.
+func TestPipelineThatCanNeverFit(t *testing.T) {
+	const rounds = 50
+	underBudget(t, func(t *testing.T, s *served) {
+		push := "*3\r\n$5\r\nLPUSH" + setOfSize("q", testJob)[len("*3\r\n$3\r\nSET"):]
+		p := s.peer()
+		p.send(strings.Repeat(push+"\r\nMULTI\r\nRPOP q\r\nEXEC\r\n", rounds) + "SELECT 1")
+		count := map[string]int{}
+		for range rounds {
+			count["pushed"] += strings.Count(p.reply()[:1], ":")
+			p.want("+OK")
+			count[p.reply()]++
+			count[p.reply()]++
+		}
+		p.want("+OK")
+
+		other := s.peer()
+		other.do("LLEN q", fmt.Sprint(":", count["pushed"]-count["(400000)"]))
+		if count["(400000)"] == 0 || count["-ERR the pipeline exceeds maxmemory-clients; read its replies before sending more"] == 0 {
+			t.Errorf("the replies are %v", count)
+		}
+		p.do("SET k v", "+OK")
+		other.do("EXISTS k", ":0")
+		s.wantNoLosses()
+	})
+}
+
+// Each search loads its documents and makes its reply long after it was admitted.
+func TestLargeSearchesTakeTurns(t *testing.T) {
+	const documents, size, clients = 500, 2000, 40
+	underBudget(t, func(t *testing.T, s *served) {
+		s.engine.HeardLevel(level.Newest)
+		p := s.peer()
+		p.do("FT.CREATE i SCHEMA t TAG", "+OK")
+		p.do(eachElement(documents, size, "redis.call('HSET', i, 't', 'a', 'text', v)"), "$-1")
+		p.do("FT.SEARCH i * LIMIT 0 0", fmt.Sprint(":", documents))
+
+		var wg sync.WaitGroup
+		begin := make(chan struct{})
+		for range clients {
+			p := s.peer()
+			wg.Go(func() {
+				<-begin
+				p.send(fmt.Sprint("FT.SEARCH i @t:{a} LIMIT 0 ", documents))
+				time.Sleep(time.Second)
+				if got := strings.Count(p.reply(), "(2000)"); got != documents {
+					t.Errorf("a search has returned %d documents", got)
+				}
+			})
+		}
+		close(begin)
+		time.Sleep(time.Second / 2)
+		s.wantWithinBudget(3 * documents * size)
+		wg.Wait()
+		s.wantNoLosses()
+	})
+}
+
 func TestPipelineYieldsToOthers(t *testing.T) {
 	underBudget(t, func(t *testing.T, s *served) {
 		s.peer().do("SETRANGE k 99999 x", ":100000")
@@ -624,6 +682,7 @@ func TestDroppedWriteIsCountedAndAvoided(t *testing.T) {
 		s.peer().sendAndSettle("LINDEX q 0")
 		s.peer().sendAndSettle("LINDEX q 0")
 		s.peer().do("LPOP q", "(1500000)")
+		synctest.Wait()
 		if s.Evicted() != 2 || s.DroppedWrites() != 0 {
 			t.Errorf("%d clients were evicted, %d without a write's reply; want only the readers", s.Evicted(), s.DroppedWrites())
 		}
@@ -673,10 +732,10 @@ func TestInputEndsWhileWaiting(t *testing.T) {
 		synctest.Wait()
 
 		drainFillers(fillers)
-		if got := gone(); got != "" {
+		if got := gone(); got != "-"+errNotRun {
 			t.Errorf("a write that had waited got %.40q", got)
 		}
-		if got := reader(); !strings.HasSuffix(got, "x :2") {
+		if got := reader(); !strings.HasSuffix(got, "x :2 -"+errNotRun) {
 			t.Errorf("reads that had waited got %d bytes", len(got))
 		}
 		other.do("LLEN q", ":2")
@@ -697,7 +756,7 @@ func TestAbandonedUploadDoesNotRun(t *testing.T) {
 		s.peer().do("SET k newer", "+OK")
 
 		hog.Close()
-		if got := gone(); got != "" {
+		if got := gone(); got != "-"+errNotRun {
 			t.Errorf("the abandoned write got %q", got)
 		}
 		patient.want("+OK")

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"context"
 	"io"
 	"os"
@@ -22,6 +23,19 @@ func (b *batch) giveUp() { b.gaveUp, b.finishBy = true, time.Now().Add(halfClose
 // mustStopAt reports whether a half-closed connection ends before a command.
 func (c *conn) mustStopAt(args [][]byte) bool {
 	return c.session.IsBlockingPop(args) || c.gaveUp && c.session.MayWrite(args)
+}
+
+// errNotRun is for a client that has only closed its sending side, and still reads.
+const errNotRun = "ERR the connection was half-closed while it waited for the node; this command and later ones have not run"
+
+// stopHalfClosed ends the conversation before the command for which mustStopAt holds.
+func (c *conn) stopHalfClosed() error {
+	if !c.gaveUp {
+		return io.EOF
+	}
+	c.w.Error(errNotRun)
+	c.mark(0)
+	return cmp.Or(c.sendUnjudged(), io.EOF)
 }
 
 // awaitHalfClosed waits for either channel, and then returns os.ErrDeadlineExceeded like a read that was woken. It

@@ -30,16 +30,17 @@ type waits struct {
 	until time.Time     // see conn.Sleep
 	woken atomic.Bool   // since then
 
-	input   *flow.Ticket // for the read buffer; nil: it needs no more
-	unheard atomic.Bool  // it waits with that ticket
-	delayed bool         // the request that is being read has waited for longWait
+	input     *flow.Ticket // for the read buffer; nil: it needs no more
+	unheard   atomic.Bool  // it waits with that ticket
+	overrunAt int64        // output.written when an overrun began, see overrun.go; -1: there is none
+	delayed   bool         // the request that is being read has waited for longWait
 }
 
 // waiting returns the connection's waits. Only its goroutine calls it, or the engine on its behalf.
 func (c *conn) waiting() *waits {
 	w := c.waits.Load()
 	if w == nil {
-		w = &waits{bell: make(chan struct{}, 1)}
+		w = &waits{bell: make(chan struct{}, 1), overrunAt: -1}
 		c.waits.Store(w)
 	}
 	return w

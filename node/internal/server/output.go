@@ -139,6 +139,9 @@ func (o *output) take(b []byte, marks []mark, g *engine.Commits, gen uint64, wro
 	o.owed, o.late = false, nil
 	for _, m := range marks {
 		h := keep(m.seq, b[start:m.end:m.end], len(b))
+		if len(b) > maxBatchReply && m.end == len(b) {
+			h.extra = cap(b) - len(b)
+		}
 		o.held = append(o.held, h)
 		o.count(h)
 		start = m.end
@@ -171,7 +174,11 @@ func (o *output) flush(b []byte) error {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	if rest := b[n:]; err == nil && len(rest) > 0 && o.err == nil {
-		o.putBack(keep(0, rest, len(b)))
+		h := keep(0, rest, len(b))
+		if len(b) > maxBatchReply { // what is written stays in memory with the rest
+			h.extra = max(cap(b)-len(rest)-int(o.heldSize), 0)
+		}
+		o.putBack(h)
 		o.judge(0)
 	} else if o.watch != nil && !o.watch.softAt.IsZero() {
 		o.judge(0) // b no longer counts toward the soft limit
@@ -184,14 +191,9 @@ func (o *output) flush(b []byte) error {
 func (o *output) recycle(buffer []byte) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	switch n := len(o.held); {
-	case n > 0:
-		last := &o.held[n-1]
-		written := max(cap(buffer)-int(o.heldSize), 0) // but its memory stays
-		last.buffer = new(buffer)
-		last.extra += written
-		o.charge(int64(written))
-	case !o.writing:
+	if n := len(o.held); n > 0 {
+		o.held[n-1].buffer = new(buffer)
+	} else if !o.writing {
 		iobuf.Put(buffer)
 	}
 }

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"io"
 	"os"
 	"time"
 
@@ -142,17 +141,19 @@ func (c *conn) awaitTurn(next int, unreadable bool) error {
 	c.keepRest(next)
 	var err error
 	for err == nil && !c.halfClosed() {
-		// Without such replies, TCP holds the client back at no cost.
-		if c.rd.Buffered() >= longCommand && c.rd.Needs() > 0 && c.out.idle() {
-			err = c.awaitWake()
-		} else {
+		switch {
+		case c.rd.Buffered() >= longCommand && c.rd.Needs() > 0 && c.out.idle():
+			err = c.awaitWake() // without such replies, TCP holds the client back at no cost
+		case c.rd.Saturated():
+			err = c.awaitReader()
+		default:
 			err = c.readAhead(unreadable)
 		}
 	}
 	if err == nil || endOfInput(err) {
 		c.giveUp()
 		if c.mustStopAt(c.command(next)) {
-			return io.EOF
+			return c.stopHalfClosed()
 		}
 		err = c.awaitWake()
 	}

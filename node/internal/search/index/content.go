@@ -53,6 +53,7 @@ var ErrChanged = errors.New("a large document has changed during the search")
 func (v *View) Load(r *Runner, docs []*Doc, fn func(i int, c *Content)) {
 	c := &Content{now: v.now}
 	for i := 0; i < len(docs) && r.Err() == nil; {
+		before := c.bytes
 		r.Locked(func() int {
 			for c.work = 0; i < len(docs) && c.work < WorkSlice && r.Err() == nil; i++ {
 				if c.object = docs[i].object; c.object == nil {
@@ -65,6 +66,7 @@ func (v *View) Load(r *Runner, docs []*Doc, fn func(i int, c *Content)) {
 			}
 			return c.work
 		})
+		r.noteLoaded(c.bytes - before)
 	}
 }
 

@@ -29,6 +29,25 @@ type Runner struct {
 	idle     bool // see Idle
 	work     int
 	err      error
+
+	loaded  int                         // bytes of documents
+	onLarge func(context.Context) error // see OnLarge; nil: it has been called, or there is none
+}
+
+// largeLoad is how many bytes of documents a search may load without a turn.
+const largeLoad = 256 << 10
+
+// OnLarge makes a background runner call wait once, when its search turns out to load many documents.
+func (r *Runner) OnLarge(wait func(context.Context) error) { r.onLarge = wait }
+
+// noteLoaded follows a step that has loaded so many bytes. The engine's lock is not held by a background runner.
+func (r *Runner) noteLoaded(bytes int) {
+	r.loaded += bytes
+	if wait := r.onLarge; wait != nil && r.loaded > largeLoad && r.err == nil {
+		r.onLarge = nil
+		r.Close()
+		r.Fail(wait(r.ctx))
+	}
 }
 
 // Brief is for a caller that holds the engine's lock, and will try again without it after ErrLong.

@@ -11,6 +11,7 @@
 package searchcmd
 
 import (
+	"context"
 	"sync"
 	"time"
 
@@ -45,6 +46,8 @@ type Env struct {
 	ReadPoint func(cmd *command.Command, args [][]byte) (seq uint64, _ error)
 	// InWritingUnit reports whether the command is part of a transaction or script that has already written.
 	InWritingUnit func() bool
+	// AwaitMemory waits until the clients' budget has room for a reply. The lock is not held.
+	AwaitMemory func(context.Context) error
 }
 
 // Client is the session that has sent a command.
@@ -84,7 +87,8 @@ type Wait struct {
 type Commands struct {
 	env    Env
 	fanout *fanout.Coordinator // nil: the node is not in cluster mode
+	large  chan struct{}       // see largeTurn
 }
 
 // New returns commands that use only this shard, until UseFanout is called.
-func New(env Env) *Commands { return &Commands{env: env} }
+func New(env Env) *Commands { return &Commands{env: env, large: make(chan struct{}, largeSearches)} }

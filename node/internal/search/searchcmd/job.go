@@ -68,9 +68,13 @@ func (ft *Commands) run(x *command.Ctx, c Client, timeout time.Duration, task se
 	w := c.Suspend(x, cancel)
 	j = &job{Runner: env.Indexes.Background(ctx, env.Lock), out: w.Out, env: env, client: c, cmd: x.Cmd, args: w.Args, valkey: x.Valkey, seq: w.Seq}
 	go func() {
+		turn := largeTurn{ft: ft}
+		defer turn.end() // after Finish, from which on the reply counts
+		j.OnLarge(turn.await)
 		if err := j.run(task); errors.Is(err, index.ErrChanged) {
 			j.Close()
 			j.Runner, j.keepAll = env.Indexes.Background(ctx, env.Lock), true
+			j.OnLarge(turn.await)
 			_ = j.run(task) // the error is the reply
 		}
 		j.Close()
@@ -80,6 +84,36 @@ func (ft *Commands) run(x *command.Ctx, c Client, timeout time.Duration, task se
 		w.Finish(j.seq, time.Since(began))
 	}()
 	return w
+}
+
+// largeSearches is how many searches may load many documents at a time. They share the processors anyway, so more
+// would finish no sooner, and each holds its documents and its reply outside the clients' budget.
+const largeSearches = 4
+
+// largeTurn is one search's place among those.
+type largeTurn struct {
+	ft   *Commands
+	held bool
+}
+
+// await waits for a place, and then until the clients' budget has room for a reply.
+func (t *largeTurn) await(ctx context.Context) error {
+	if t.held {
+		return nil
+	}
+	select {
+	case t.ft.large <- struct{}{}:
+		t.held = true
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	}
+	return t.ft.env.AwaitMemory(ctx)
+}
+
+func (t *largeTurn) end() {
+	if t.held {
+		<-t.ft.large
+	}
 }
 
 func searchContext(timeout time.Duration) (context.Context, context.CancelFunc) {
