@@ -25,7 +25,10 @@ type evictor struct {
 	mu       sync.Mutex // one check at a time
 	stopped  bool
 	progress map[*conn]progress // as of the last check
-	notAgain time.Time          // before this, checkOverflow finds no victim
+	// For how long each check has found a waiting command, and a waiting request. Clients with a short timeout come
+	// and go, so none of them may ever wait for long.
+	commandsWaited, requestsWaited time.Duration
+	notAgain                       time.Time // before this, checkOverflow finds no victim
 }
 
 // progress is that of a connection's two directions.
@@ -55,6 +58,9 @@ func (e *evictor) check() {
 	budget := e.srv.memory
 	conns, holders, p := e.survey()
 	e.followProgress(conns, holders)
+	e.commandsWaited = extendWait(e.commandsWaited, budget.Commands.Waiting()+budget.Light.Waiting())
+	e.requestsWaited = extendWait(e.requestsWaited, budget.Requests.Waiting())
+	p.CommandWaited, p.RequestWaited = max(p.CommandWaited, e.commandsWaited), max(p.RequestWaited, e.requestsWaited)
 	for _, i := range append(p.Victims(holders), p.OverflowVictims(holders)...) {
 		e.evict(conns[i])
 	}
@@ -74,6 +80,14 @@ func (e *evictor) check() {
 	}
 	e.progress = nil
 	budget.Excuse(0)
+}
+
+// extendWait returns for how long a gate has had a queue, after a check that has found so many tickets in it.
+func extendWait(waited time.Duration, tickets int) time.Duration {
+	if tickets == 0 {
+		return 0
+	}
+	return waited + flow.CheckEvery
 }
 
 // checkOverflow evicts at once if pushes have far exceeded the budget. The engine's lock may be held.

@@ -602,6 +602,25 @@ func TestStalledClientsAreEvicted(t *testing.T) {
 	}
 }
 
+func TestImpatientClientsGetThrough(t *testing.T) {
+	underBudget(t, func(t *testing.T, s *served) {
+		p := s.peer()
+		p.do(eachElement(1, testJob, "redis.call('RPUSH', 'q', v)"), "$-1")
+		s.fillBudget()
+		began := time.Now()
+		for got := ""; got != "(400000)"; {
+			p := s.peer()
+			noError(t, p.SetDeadline(time.Now().Add(flow.Patience/3)))
+			p.send("LPOP q")
+			got = p.reply()
+			p.Close()
+		}
+		if waited := time.Since(began); waited > 2*flow.Patience {
+			t.Errorf("the job took %v", waited)
+		}
+	})
+}
+
 func TestStuckClientIsEvictedWithoutOthers(t *testing.T) {
 	underBudget(t, func(t *testing.T, s *served) {
 		s.peer().do("SETRANGE k 999999 x", ":1000000")
