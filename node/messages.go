@@ -90,8 +90,6 @@ func (n *Node) hearFrom(ctx context.Context, t relay.Target) error {
 	if err != nil {
 		return err
 	}
-	// Only now: until its term begins, the primary publishes by its feed, which must not wait for this stream.
-	defer n.mesh.BeginStream(t.Key)()
 	if err := nc.SetDeadline(time.Time{}); err != nil {
 		return err
 	}
@@ -102,8 +100,13 @@ func (n *Node) hearFrom(ctx context.Context, t relay.Target) error {
 	}()
 	rd := resp.NewReader(resp.Limits{})
 	rd.SetAuthenticated(true)
-	for {
+	for first := true; ; {
 		told, ok, err := rd.Next()
+		if ok && first {
+			// Only now: until its term began, the primary published by its feed, which must not wait for this stream.
+			defer n.mesh.BeginStream(t.Key, broker.FeedFirst(told))()
+			first = false
+		}
 		switch {
 		case err != nil:
 			return err

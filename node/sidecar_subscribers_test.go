@@ -140,6 +140,15 @@ func TestRelayedSubscribersMissNothingOfAnyShard(t *testing.T) {
 			c.delay(memetcd.Host, "a", 50*ms)
 			c.failOver("b", "a")
 		},
+		"the next primary's own feed lags": func(c *twoShards) {
+			c.failOver("a", "b")
+			time.Sleep(500 * ms)
+			// Only the open connection falls behind, and not that of the stream.
+			heal := c.world.Fabric.Add(fabric.Rule{From: "a", To: "b", Delay: 400 * ms})
+			time.Sleep(5 * ms)
+			heal()
+			c.failOver("b", "a")
+		},
 		"both shards fail over": func(c *twoShards) {
 			var both sync.WaitGroup
 			both.Go(func() { c.failOver("x", "y") })

@@ -89,10 +89,14 @@ type primaryStream struct {
 	ended chan struct{}
 }
 
-// BeginStream notes that the stream of a primary is being received, until ended is called.
-func (m *Mesh) BeginStream(key string) (ended func()) {
+// BeginStream notes that the stream of a primary is being received, until ended is called. It first waits for the
+// primary's feed to deliver the messages up to a number, which the stream must not overtake.
+func (m *Mesh) BeginStream(key string, feedFirst uint64) (ended func()) {
 	if m == nil {
 		return func() {}
+	}
+	for until := time.Now().Add(m.env.DrainTimeout); m.Feeds.Behind(key, feedFirst) && time.Now().Before(until); {
+		time.Sleep(time.Millisecond)
 	}
 	s := &primaryStream{key, make(chan struct{})}
 	m.stream.Store(s)

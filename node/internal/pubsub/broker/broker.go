@@ -78,7 +78,7 @@ type Broker struct {
 func New(env Env) *Broker {
 	b := &Broker{}
 	b.Subscribers = Subscribers{lock: env.Lock, pushes: env.Pushes, clients: env.Clients, backlog: &b.backlog, foreign: &b.Feeds.foreign}
-	b.Stream = Stream{env: &env, local: &b.Subscribers, backlog: &b.backlog, replicas: map[*replica]struct{}{}}
+	b.Stream = Stream{env: &env, local: &b.Subscribers, backlog: &b.backlog, feeds: &b.Feeds, replicas: map[*replica]struct{}{}}
 	b.Feeds = Feeds{env: &env, local: &b.Subscribers, open: map[*Feed]struct{}{}, unfiltered: map[*Feed]struct{}{}}
 	return b
 }

@@ -2,6 +2,7 @@ package broker
 
 import (
 	"errors"
+	"strconv"
 	"time"
 
 	"github.com/redoubtdb/redoubt/node/internal/pubsub"
@@ -141,6 +142,16 @@ func (f *Feeds) tellPosition() {
 			f.env.Pushes.Add(to.conn, record)
 		}
 	}
+}
+
+// markStreamStart returns the number of the last message, and has the feeds report when they have reached it.
+// It returns nil if there is no such message.
+func (f *Feeds) markStreamStart() []byte {
+	if f.recent.count == 0 {
+		return nil
+	}
+	f.tellPosition()
+	return strconv.AppendUint(nil, f.recent.count, 10)
 }
 
 // match calls fn at least once for each feed that is due a message.

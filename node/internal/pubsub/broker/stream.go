@@ -11,7 +11,8 @@ import (
 
 // The markers take the place of a message's kind.
 const (
-	// markStart comes first. Its channel is "1" if the stream continues the one that the replica named.
+	// markStart comes first. Its channel is "1" if the stream continues the one that the replica named. In cluster
+	// mode, its text is the number of the node's last message so far; see FeedFirst.
 	markStart = "S"
 	// markEnd follows the last message of a term. Its channel is the term's epoch.
 	markEnd = "E"
@@ -38,6 +39,7 @@ type Stream struct {
 	begun   bool // the node has been a primary, or has received a record from one
 
 	// On a primary.
+	feeds    *Feeds
 	replicas map[*replica]struct{}
 
 	// On a replica.
@@ -97,11 +99,12 @@ func (s *Stream) Serve(c ReplicaConn, req StreamRequest) (ack func(seq uint64), 
 // start sends markStart and, if the stream continues the epoch after, the backlog.
 func (s *Stream) start(c push.Conn, after int64) {
 	defer s.env.SendPushes()
+	number := s.feeds.markStreamStart()
 	if !s.backlog.continues(after) {
-		s.env.Pushes.Add(c, streamRecord(markStart, []byte("0"), nil))
+		s.env.Pushes.Add(c, streamRecord(markStart, []byte("0"), number))
 		return
 	}
-	s.env.Pushes.Add(c, streamRecord(markStart, []byte("1"), nil))
+	s.env.Pushes.Add(c, streamRecord(markStart, []byte("1"), number))
 	for _, m := range s.backlog.messages {
 		if !m.notification { // a replica generates its own
 			s.env.Pushes.Add(c, m.record())

@@ -62,6 +62,16 @@ func (s *Stream) Receive(ctx context.Context, record [][]byte) error {
 	return nil
 }
 
+// FeedFirst returns the number up to which the primary's feed must be delivered before the stream that begins with a
+// record, or 0. Until its term began, the primary sent its messages by that feed.
+func FeedFirst(record [][]byte) uint64 {
+	if len(record) != 4 || string(record[1]) != markStart {
+		return 0
+	}
+	number, _ := strconv.ParseUint(string(record[3]), 10, 64) // an older primary sends none
+	return number
+}
+
 // WantsAck reports whether a replica must send its position once Stream.Receive has handled a record.
 func WantsAck(record [][]byte) bool { return string(record[1]) == markAck }
 

@@ -55,6 +55,14 @@ func (h *Hub) Positions(published uint64) []Position {
 	return all
 }
 
+// Behind reports whether the open feed from a process has yet to deliver its messages up to a number.
+func (h *Hub) Behind(key string, number uint64) bool {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	l := h.links[key]
+	return l != nil && l.changes != nil && l.positioned && l.position < number
+}
+
 // Own returns the number of this node's last message that positions cover. known is false if they do not list the node.
 func (h *Hub) Own(positions []Position) (number uint64, known bool) {
 	self := h.cfg.Self()
