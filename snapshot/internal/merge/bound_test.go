@@ -12,9 +12,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/redoubtdb/redoubt/internal/storage/spool"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 	"github.com/redoubtdb/redoubt/node/keyspace"
-	"github.com/redoubtdb/redoubt/snapshot/internal/spool"
 	"github.com/redoubtdb/redoubt/snapshot/rdb"
 	"github.com/redoubtdb/redoubt/wal"
 )

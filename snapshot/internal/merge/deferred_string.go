@@ -6,10 +6,10 @@ import (
 	"sort"
 
 	"github.com/redoubtdb/redoubt/internal/storage/logslice"
+	"github.com/redoubtdb/redoubt/internal/storage/spool"
 	"github.com/redoubtdb/redoubt/node/command"
 	"github.com/redoubtdb/redoubt/node/keyspace"
 	"github.com/redoubtdb/redoubt/node/resp"
-	"github.com/redoubtdb/redoubt/snapshot/internal/spool"
 	"github.com/redoubtdb/redoubt/wal"
 )
 

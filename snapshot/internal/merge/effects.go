@@ -7,8 +7,8 @@ import (
 	"io"
 	"slices"
 
+	"github.com/redoubtdb/redoubt/internal/storage/spool"
 	"github.com/redoubtdb/redoubt/node/command"
-	"github.com/redoubtdb/redoubt/snapshot/internal/spool"
 	"github.com/redoubtdb/redoubt/wal"
 )
 

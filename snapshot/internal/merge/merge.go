@@ -8,9 +8,9 @@ import (
 
 	"github.com/redoubtdb/redoubt/internal/slot"
 	"github.com/redoubtdb/redoubt/internal/storage/logslice"
+	"github.com/redoubtdb/redoubt/internal/storage/spool"
 	"github.com/redoubtdb/redoubt/node/command"
 	"github.com/redoubtdb/redoubt/node/keyspace"
-	"github.com/redoubtdb/redoubt/snapshot/internal/spool"
 	"github.com/redoubtdb/redoubt/snapshot/rdb"
 	"github.com/redoubtdb/redoubt/wal"
 )

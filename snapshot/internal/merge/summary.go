@@ -1,8 +1,8 @@
 package merge
 
 import (
+	"github.com/redoubtdb/redoubt/internal/storage/spool"
 	"github.com/redoubtdb/redoubt/node/keyspace"
-	"github.com/redoubtdb/redoubt/snapshot/internal/spool"
 	"github.com/redoubtdb/redoubt/snapshot/rdb"
 )
 
