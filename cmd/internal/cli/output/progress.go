@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/internal/base/printable"
+	"github.com/redoubtdb/redoubt/internal/base/progress"
 	"github.com/redoubtdb/redoubt/snapshot"
 )
 
@@ -31,6 +32,8 @@ type Progress struct {
 
 	mu   sync.Mutex
 	text string
+	job  string // what pace is measuring
+	pace progress.Estimator
 }
 
 // NewProgress starts a status line with the given text. The caller must call Done.
@@ -142,11 +145,23 @@ func (p *Progress) Snapshot(at snapshot.Progress) {
 	p.Set("%s", text)
 }
 
-// Count shows an activity and, if total is known, how much of it is done.
+// Count shows an activity and, if total is known, how much of it is done and the time that it has left.
 func (p *Progress) Count(doing string, done, total int64) {
-	if total > 0 {
-		p.Set("%s, %d%% (%d of %d)", doing, 100*done/total, done, total)
-	} else {
+	if total <= 0 {
 		p.Set("%s", doing)
+		return
 	}
+	status := p.observe(doing, progress.Share(done, total))
+	p.Set("%s, %d%% (%d of %d)%s", doing, status.Percent(), done, total, status.Suffix())
+}
+
+// observe estimates the time that a job has left. The pace of the job before it says nothing about it.
+func (p *Progress) observe(job string, share float64) progress.Status {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if job != p.job {
+		p.job = job
+		p.pace = progress.Estimator{}
+	}
+	return p.pace.Observe(time.Now(), share)
 }
