@@ -160,6 +160,19 @@ func (b *batch) start(i int) int {
 // command is command number i.
 func (b *batch) command(i int) [][]byte { return b.args[b.start(i):b.ends[i]] }
 
+// keepRest detaches the batch from the read buffer, which a further read may move or give to another connection.
+// It copies the commands from number next on, and forgets the arguments of those that have run.
+func (b *batch) keepRest(next int) {
+	if b.rest > 0 { // an earlier wait has copied them
+		return
+	}
+	start := b.start(next)
+	rest := argv.Copy(b.args[start:])
+	copy(b.args[start:], rest)
+	clear(b.args[:start])
+	b.rest = argv.Memory(rest)
+}
+
 // restart makes the batch a request, followed by the commands from number next on.
 func (b *batch) restart(request [][]byte, next int) {
 	start := b.start(next)
@@ -202,21 +215,22 @@ func (b *batch) memory() (input, making int64) {
 	return input, int64(max(cap(b.w.B), b.w.Len()))
 }
 
-// small reports whether the batch's arguments are few and short.
-func (b *batch) small() bool {
-	if len(b.args) > engine.FewArgs {
+// small reports whether the arguments of the commands from number next on are few and short.
+func (b *batch) small(next int) bool {
+	args := b.args[b.start(next):]
+	if len(args) > engine.FewArgs {
 		return false
 	}
 	size := 0
-	for _, a := range b.args {
+	for _, a := range args {
 		size += len(a)
 	}
 	return size <= fewBytes
 }
 
-// all reports whether is holds for every command of the batch. An unknown command is nil.
-func (b *batch) all(t *command.Table, is func(cmd *command.Command, args int) bool) bool {
-	for i := range b.ends {
+// all reports whether is holds for every command from number next on. An unknown command is nil.
+func (b *batch) all(next int, t *command.Table, is func(cmd *command.Command, args int) bool) bool {
+	for i := next; i < len(b.ends); i++ {
 		args := b.command(i)
 		if cmd, _ := t.Lookup(args); !is(cmd, len(args)) {
 			return false

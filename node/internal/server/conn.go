@@ -366,7 +366,7 @@ func (c *conn) linger() {
 // not run, and what has become of the last one.
 func (c *conn) execute(next int) (int, engine.Outcome, error) {
 	e := c.srv.engine
-	long := c.pace.long(func() bool { return c.small() && c.all(e.Table(), engine.Fast) })
+	long := c.pace.long(func() bool { return c.small(next) && c.all(next, e.Table(), engine.Fast) })
 	if long {
 		c.alone() // it may stand in line for long
 	}

@@ -86,7 +86,7 @@ func (c *conn) joinsGroup(next int) bool {
 	invited := d.invitation
 	d.invitation = notInvited
 	c.resumeAt = next
-	c.sharesLock = !c.pace.slow() && c.small() && c.all(c.srv.engine.Table(), engine.Brief)
+	c.sharesLock = !c.pace.slow() && c.small(next) && c.all(next, c.srv.engine.Table(), engine.Brief)
 	return c.sharesLock || invited == mustJoin
 }
 

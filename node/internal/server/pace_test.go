@@ -67,7 +67,7 @@ func TestBatchIsFast(t *testing.T) {
 			}
 			ch.ends = append(ch.ends, len(ch.args))
 		}
-		if got := ch.small() && ch.all(table, engine.Fast); got != tc.want {
+		if got := ch.small(0) && ch.all(0, table, engine.Fast); got != tc.want {
 			t.Errorf("%s: %v, want %v", tc.name, got, tc.want)
 		}
 	}

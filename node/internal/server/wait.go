@@ -7,7 +7,6 @@ import (
 	"os"
 	"time"
 
-	"github.com/redoubtdb/redoubt/internal/base/argv"
 	"github.com/redoubtdb/redoubt/internal/base/large"
 	"github.com/redoubtdb/redoubt/node/internal/engine"
 	"github.com/redoubtdb/redoubt/node/internal/flow"
@@ -178,18 +177,6 @@ func doze(ctx context.Context) error {
 	case <-ctx.Done():
 		return ctx.Err()
 	}
-}
-
-// keepRest copies the commands of the batch from number next on: what is read from now
-// on may move what they are made of.
-func (c *conn) keepRest(next int) {
-	if c.rest > 0 { // an earlier wait has copied them
-		return
-	}
-	start := c.start(next)
-	rest := argv.Copy(c.args[start:])
-	copy(c.args[start:], rest)
-	c.rest = argv.Memory(rest)
 }
 
 // readAhead reads once. Behind bytes that are no commands nothing is of interest but
