@@ -21,7 +21,7 @@
 // every command that can cause one waits.
 //
 // Eviction is for clients that hold memory without moving it (Pressure.Victims). Bytes that wait for a commit, and
-// clients that wait for the node, never count as stalled.
+// clients that wait for the node, never count as stalled. Right after an eviction, the patience is shorter.
 //
 // # Stored replies
 //

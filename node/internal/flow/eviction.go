@@ -11,7 +11,10 @@ const (
 	CheckEvery = 250 * time.Millisecond
 	// Patience is how long a client may hold memory without moving it, while another has waited as long.
 	Patience = 2 * time.Second
-	// LonePatience replaces it while no other client waits.
+	// ShortPatience replaces it for a moment after an eviction, unless a write's reply is at stake. Clients stall
+	// together, as the connections of a suspended process do, and each is noticed only after it has had its turn.
+	ShortPatience = 2 * CheckEvery
+	// LonePatience replaces Patience while no other client waits.
 	LonePatience = 10 * time.Second
 
 	// A client makes progress when it has moved a part of what it holds, or enoughProgress bytes.
@@ -58,6 +61,16 @@ type Pressure struct {
 	CommandWaited, RequestWaited time.Duration
 	// Lone is how long a client may stall while the limit is exceeded and no other waits.
 	Lone time.Duration
+	// JustEvicted says that a client was evicted within the last Patience.
+	JustEvicted bool
+}
+
+// patience is how long h may stall while another client waits.
+func (p Pressure) patience(h Holder) time.Duration {
+	if p.JustEvicted && !h.Wrote {
+		return ShortPatience
+	}
+	return Patience
 }
 
 // stalled returns the bytes that h has not moved for some time.
@@ -79,10 +92,20 @@ func (p Pressure) Victims(holders []Holder) []int {
 	e := eviction{holders: holders, chosen: map[int]bool{}}
 	if p.CommandWaited >= Patience {
 		room := max(p.Limit-(p.Total-p.Replies), p.Limit/replyShare)
-		e.reduce(room/2, p.Allowance, func(h Holder) int64 {
-			_, replies := p.stalled(h, Patience)
+		stuck := func(h Holder) int64 {
+			_, replies := p.stalled(h, p.patience(h))
 			return replies
-		})
+		}
+		e.reduce(room/2, p.Allowance, stuck)
+		if len(e.victims) > 0 && p.JustEvicted {
+			// The queue probably has more of them, so each round should make room for as many as it can.
+			e.reduce(0, p.Allowance, func(h Holder) int64 {
+				if h.Wrote {
+					return 0
+				}
+				return stuck(h)
+			})
+		}
 	}
 
 	if p.RequestWaited >= Patience {
@@ -92,12 +115,18 @@ func (p Pressure) Victims(holders []Holder) []int {
 			}
 			return p.stalledOverdraft(h)
 		})
-		e.reduce(p.Limit/2, 2*p.Allowance+idleConnection, p.stalledFor(Patience))
+		e.reduce(p.Limit/2, 2*p.Allowance+idleConnection, func(h Holder) int64 {
+			input, replies := p.stalled(h, p.patience(h))
+			return input + replies
+		})
 	}
 
 	if p.Total >= p.Limit {
 		// Clients that move their memory free it by themselves, so only the others must fit.
-		e.reduce(p.Limit-p.Limit/8, 0, p.stalledFor(p.Lone))
+		e.reduce(p.Limit-p.Limit/8, 0, func(h Holder) int64 {
+			input, replies := p.stalled(h, p.Lone)
+			return input + replies
+		})
 	}
 	return e.victims
 }
@@ -105,7 +134,8 @@ func (p Pressure) Victims(holders []Holder) []int {
 // stalledOverdraft is what the overdrawn connection holds if it has stalled, and otherwise 0.
 func (p Pressure) stalledOverdraft(h Holder) int64 {
 	// An idle client may be reading its reply, and one that is sending a pipeline reads nothing yet.
-	if h.InputStalled < Patience || h.Sending && h.RepliesStalled < Patience {
+	patience := p.patience(h)
+	if h.InputStalled < patience || h.Sending && h.RepliesStalled < patience {
 		return 0
 	}
 	return h.Input + h.Replies
@@ -113,13 +143,6 @@ func (p Pressure) stalledOverdraft(h Holder) int64 {
 
 // idleConnection is more than a connection takes that has no request and no state.
 const idleConnection = 64 << 10
-
-func (p Pressure) stalledFor(since time.Duration) func(Holder) int64 {
-	return func(h Holder) int64 {
-		input, replies := p.stalled(h, since)
-		return input + replies
-	}
-}
 
 // Excused is the replies that are stuck at clients which cannot be evicted.
 func (p Pressure) Excused(holders []Holder) (replies int64) {

@@ -55,3 +55,19 @@ func TestOverflowSparesWrites(t *testing.T) {
 		}
 	}
 }
+
+func TestPatienceIsShortAfterAnEviction(t *testing.T) {
+	const m = 1 << 20
+	holders := []Holder{
+		{Replies: 30 * m, RepliesStalled: ShortPatience},
+		{Replies: 30 * m, RepliesStalled: ShortPatience},
+		{Replies: 30 * m, RepliesStalled: ShortPatience, Wrote: true},
+		{Replies: 30 * m},
+	}
+	for justEvicted, want := range map[bool][]int{false: nil, true: {0, 1}} {
+		p := Pressure{Limit: 100 * m, Total: 120 * m, Replies: 120 * m, Lone: LonePatience, CommandWaited: Patience, JustEvicted: justEvicted}
+		if got := p.Victims(holders); !slices.Equal(got, want) {
+			t.Errorf("after an eviction %v: %v, want %v", justEvicted, got, want)
+		}
+	}
+}

@@ -28,6 +28,7 @@ type evictor struct {
 	// For how long each check has found a waiting command, and a waiting request. Clients with a short timeout come
 	// and go, so none of them may ever wait for long.
 	commandsWaited, requestsWaited time.Duration
+	lastEviction                   time.Time // of a stalled client
 	notAgain                       time.Time // before this, checkOverflow finds no victim
 }
 
@@ -61,7 +62,12 @@ func (e *evictor) check() {
 	e.commandsWaited = extendWait(e.commandsWaited, budget.Commands.Waiting()+budget.Light.Waiting())
 	e.requestsWaited = extendWait(e.requestsWaited, budget.Requests.Waiting())
 	p.CommandWaited, p.RequestWaited = max(p.CommandWaited, e.commandsWaited), max(p.RequestWaited, e.requestsWaited)
-	for _, i := range append(p.Victims(holders), p.OverflowVictims(holders)...) {
+	p.JustEvicted = time.Since(e.lastEviction) < flow.Patience
+	stalled := p.Victims(holders)
+	if len(stalled) > 0 {
+		e.lastEviction = time.Now()
+	}
+	for _, i := range append(stalled, p.OverflowVictims(holders)...) {
 		e.evict(conns[i])
 	}
 	for i, h := range holders {

@@ -602,6 +602,36 @@ func TestStalledClientsAreEvicted(t *testing.T) {
 	}
 }
 
+// Each stalled client is noticed only in its turn, so their waits would add up.
+func TestManyClientsStallTogether(t *testing.T) {
+	const stalled, size = 12, 1_300_000
+	for name, request := range map[string][2]string{
+		"readers": {"GET k", "GET k"},
+		"uploads": {setOfSize("x", size)[:size-size/8], setOfSize("x", size)},
+	} {
+		t.Run(name, func(t *testing.T) {
+			underBudget(t, func(t *testing.T, s *served) {
+				other := s.peer()
+				other.do(fmt.Sprint("SETRANGE k ", size-1, " x"), fmt.Sprint(":", size))
+				for range stalled {
+					go io.WriteString(s.peer(), request[0]+"\r\n")
+					synctest.Wait()
+				}
+
+				began := time.Now()
+				other.send(request[1])
+				reply := other.reply()
+				t.Log(time.Since(began))
+				if waited := time.Since(began); waited > 3*flow.Patience || reply != "+OK" && reply != fmt.Sprintf("(%d)", size) {
+					t.Errorf("the other client got %q after %v", reply, waited)
+				}
+				s.Close()
+				time.Sleep(time.Second)
+			})
+		})
+	}
+}
+
 func TestImpatientClientsGetThrough(t *testing.T) {
 	underBudget(t, func(t *testing.T, s *served) {
 		p := s.peer()
