@@ -35,10 +35,7 @@ var etcdRows = []Row{
 		Advice: "Leave the nodes running, and run `redoubt recover --all` on one server.",
 		Steps: []string{
 			"**Leave the nodes running.** Do not reboot their machines.",
-			"If etcd's disks are only unmounted, mount them and restart the servers. You then need no recovery.",
-			"Run `redoubt recover --all --dry-run` on one server, and check that each `owner` in the plan is the etcd that you lost.",
-			"Run `redoubt recover --all --yes`. It creates a new etcd, saves the nodes' writes, and restores all clusters, users and tokens. " +
-				"If it refuses, [look up its message](disaster-recovery.md#etcd-is-lost).",
+			"Follow [Recover from a lost etcd](../guides/recover-etcd.md), which rebuilds etcd with `redoubt recover --all`.",
 		},
 		Done: "`redoubt status` no longer shows `EtcdDataLost`, and every cluster accepts a write.",
 	},
@@ -115,7 +112,8 @@ var etcdRows = []Row{
 		Steps: []string{
 			"**Do not restart a primary.**",
 			"Run `redoubt status`. If the log is [not reaching the bucket](#sealingstalled), fix that first, because it stays in etcd until it is uploaded.",
-			"Otherwise raise `etcd-quota` in `/etc/redoubt/server.yaml` on one server, for example to `16GiB`, and run `systemctl restart redoubt-server` there.",
+			"Otherwise raise `etcd-quota` in `/etc/redoubt/server.yaml` on one server, for example to `16GiB`. " +
+				"Check the file with `redoubt server restart --dry-run`, or by reading it if etcd is too full for that command. Then run `systemctl restart redoubt-server` there.",
 			"Wait until `redoubt server ls` shows that server as ready, and repeat on the next one. The servers defragment etcd and clear its alarm themselves.",
 		},
 		Done:   "`redoubt status` no longer shows `EtcdSpace`, and a write succeeds.",

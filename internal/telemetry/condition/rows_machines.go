@@ -136,7 +136,7 @@ var machineRows = []Row{
 		Advice: "If that lasts, check the load of the servers and the network between them.",
 		Steps: []string{
 			"Run `redoubt status` on a server, which names the missing report. Deal with any other condition first, because it is often the cause.",
-			"If the component runs an earlier version, the report returns after the [upgrade](upgrading.md#steps).",
+			"If the component runs an earlier version, the report returns after the [upgrade](upgrading.md).",
 			"If a node is busy, look for the slow command with `SLOWLOG GET`.",
 			"Otherwise check that server for CPU starvation, a disk that hangs, and a firewall between it and the other servers. `redoubt doctor --quick` shows what it can reach.",
 		},

@@ -8,6 +8,7 @@
 //     until a later block kills it or the prose says "press Ctrl-C".
 //   - A python, js or go block is a client program, which must succeed.
 //   - A yaml block is node configuration, whose keys must be flags of `redoubt node`.
+//   - A mermaid block is a diagram, and is skipped.
 //   - A text block is the complete standard output of the block before it. In it, "..." matches
 //     anything. Spacing, timestamps, durations, epochs and similar values may differ.
 //

@@ -21,6 +21,9 @@ func parse(page string) (examples []example) {
 	end := 0
 	for _, m := range codeBlock.FindAllStringSubmatchIndex(page, -1) {
 		prose, language, code := page[end:m[0]], page[m[2]:m[3]], page[m[4]:m[5]]
+		if language == "mermaid" {
+			continue // a diagram counts as prose
+		}
 		end = m[1]
 		if last := len(examples) - 1; language == "text" && last >= 0 && examples[last].output == "" {
 			examples[last].output = code
@@ -60,7 +63,7 @@ func matches(shown, actual string) bool {
 }
 
 func TestParse(t *testing.T) {
-	got := parse("```sh\na\n```\nIt prints:\n```text\nb\n```\nPress\nCtrl-C.\n```python\nc\n```\n")
+	got := parse("```sh\na\n```\nIt prints:\n```text\nb\n```\nPress\nCtrl-C.\n```mermaid\nd\n```\n```python\nc\n```\n")
 	want := []example{{language: "sh", code: "a\n", output: "b\n"}, {language: "python", code: "c\n", interrupt: true}}
 	if !slices.Equal(got, want) {
 		t.Errorf("got %+v, want %+v", got, want)

@@ -33,14 +33,13 @@ func tested(heading string) string {
 }
 
 var (
-	readmeSection      = tested("Run it")
+	readmeSection      = tested("Run it in production")
 	installSection     = tested("Install on three machines")
 	terraformSection   = tested("Use Terraform")
 	replaceSection     = tested("Replace a machine")
 	addressSection     = tested("Change an address")
 	patchSection       = tested("Patch and reboot")
 	renewSection       = tested("Renew certificates")
-	upgradeSection     = tested("Upgrade")
 	rebuildSection     = tested("Rebuild on new machines")
 	healthSection      = tested("Health")
 	failoverSection    = tested("Fail over")
@@ -54,7 +53,6 @@ var (
 	drillSection       = tested("Restore into a new cluster")
 	snapshotsSection   = tested("Snapshots")
 	quorumSection      = tested("etcd has lost its quorum")
-	recoverSection     = tested("etcd is lost")
 	shardedSection     = tested("Recover a sharded cluster")
 	splitSection       = tested("Two clusters share one prefix (split brain)")
 	fullSection        = tested("etcd is full")
@@ -62,6 +60,31 @@ var (
 	memorySection      = tested("Save a node's memory")
 	repairSection      = tested("Memory and the log disagree")
 )
+
+// These procedures are in the guides, whose commands have no machine's prompt.
+const (
+	upgradeSection = "upgrade.md"
+	recoverSection = "recover-etcd.md"
+)
+
+// guideSteps says how the commands begin that TestThreeHosts takes from each guide.
+var guideSteps = map[string][]string{
+	upgradeSection: {"apt-get ", "redoubt server restart"},
+	recoverSection: {"redoubt recover --all --dry-run", "redoubt recover --all --yes"},
+}
+
+// guideCommands returns the first command of a guide for each of its steps, to be run on server a.
+func guideCommands(t *testing.T, guide string) (commands []pageCommand) {
+	page := read(t, filepath.Join(testenv.Root(t), "docs", "guides", guide))
+	for _, step := range guideSteps[guide] {
+		m := regexp.MustCompile(`(?m)^(?:\$ )?(` + regexp.QuoteMeta(step) + `[^#\n]*)`).FindStringSubmatch(page)
+		if m == nil {
+			t.Fatalf("%s has no command that begins with %q", guide, step)
+		}
+		commands = append(commands, pageCommand{guide, "a", strings.TrimSpace(m[1])})
+	}
+	return commands
+}
 
 // pageCommand is a line such as "a$ redoubt server ls".
 type pageCommand struct{ page, prompt, line string }
@@ -90,6 +113,9 @@ func promptedSections(t *testing.T) map[string][]pageCommand {
 }
 
 func pageCommands(t *testing.T, section string) []pageCommand {
+	if guideSteps[section] != nil {
+		return guideCommands(t, section)
+	}
 	all := promptedSections(t)[section]
 	if len(all) == 0 || all[0].page != all[len(all)-1].page {
 		t.Fatalf("exactly one page must have commands under %q: %v", section, all)
@@ -124,6 +150,9 @@ func upgradeCommand(t *testing.T, verb string) string {
 func TestEveryPromptedCommandIsInATestedSection(t *testing.T) {
 	for _, section := range testedSections {
 		pageCommands(t, section)
+	}
+	for guide := range guideSteps {
+		t.Log(pageCommands(t, guide))
 	}
 	for heading, commands := range promptedSections(t) {
 		if !slices.Contains(testedSections, heading) {

@@ -77,8 +77,10 @@ func TestDrillEtcdDataLost(t *testing.T) {
 	r.a.destroyEtcd()
 
 	d := runbooks.Await(t, r.a.Command, condition.EtcdDataLost)
-	contains(t, d.Run("redoubt recover --all --dry-run"), "owner")
-	contains(t, d.Run("redoubt recover --all --yes"), "No acknowledged write was lost")
+	d.Do("(../guides/recover-etcd.md)", func() { // TestGuidesToServers follows that guide word for word
+		contains(t, r.a.Run(0, "recover", "--all", "--dry-run"), "owner")
+		contains(t, r.a.Run(0, "recover", "--all", "--yes"), "No acknowledged write was lost")
+	})
 	d.Finish()
 	r.healthy()
 }
