@@ -95,6 +95,7 @@ func restore(dump []byte, ks *keyspace.Keyspace, db *keyspace.DB, key []byte, ex
 		skip:      skip,
 		number:    max(db.Index(), 0),
 	}
+	defer d.out.Release()
 	d.info.Version = int(binary.LittleEndian.Uint16(dump[len(body):]))
 	d.valkey = isValkeyVersion(d.info.Version)
 	typ, err := d.in.byte()
