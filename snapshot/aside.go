@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
+	"github.com/redoubtdb/redoubt/internal/base/diskspace"
 	"github.com/redoubtdb/redoubt/internal/storage/bucketkeys"
 	"github.com/redoubtdb/redoubt/s3segments"
 	"github.com/redoubtdb/redoubt/wal"
@@ -149,7 +150,7 @@ func (r *Repo) copyAside(ctx context.Context, key string, to *s3segments.Store) 
 		return err
 	}
 	defer body.Close()
-	_, err = io.Copy(f, body)
+	_, err = io.Copy(diskspace.Writer(f), body)
 	if errors.Is(err, s3segments.ErrDamaged) {
 		r.log.Warn("cannot put an object aside: it is damaged", "object", key, "err", err)
 		return nil

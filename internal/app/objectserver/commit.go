@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"github.com/rclone/gofakes3"
+
+	"github.com/redoubtdb/redoubt/internal/base/diskspace"
 )
 
 // temp is an object being written.
@@ -22,6 +24,11 @@ type temp struct {
 	name string
 	md5  hash.Hash
 	size int64
+
+	// The pacer spreads the work of the final sync, behind which etcd's would wait. Objects are not held to the
+	// disk's reserve, because sealing a segment is what frees etcd's space.
+	pacer diskspace.Pacer
+	dirty diskspace.Dirty
 }
 
 func (d *disk) newTemp() (*temp, error) {
@@ -34,7 +41,7 @@ func (d *disk) newTemp() (*temp, error) {
 }
 
 func (t *temp) Write(p []byte) (int, error) {
-	n, err := t.file.Write(p)
+	n, err := t.pacer.Write(t.file, &t.dirty, p)
 	t.md5.Write(p[:n])
 	t.size += int64(n)
 	return n, err

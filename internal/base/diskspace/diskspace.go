@@ -1,8 +1,11 @@
-// Package diskspace keeps temporary files from filling a disk that something else depends on, such as an etcd member.
+// Package diskspace keeps temporary files from filling or stalling a disk that something else depends on, such as an
+// etcd member. Jobs write all of them through a Meter, or a Writer, which has one.
 //
 // A reserve belongs to a file system, and child processes inherit it. The temporary files of all those processes share
 // one budget, the free space above the reserve. The file system does the accounting, so a killed process leaves no
 // claim behind. Each writer can overdraw the budget by about 1 MiB. Without a reserve, nothing is refused.
+//
+// A Meter also keeps few dirty pages, so that the syncs of other processes stay fast (see Pacer). That needs Linux.
 //
 // A directory of "" is the system's temporary directory.
 package diskspace
@@ -11,7 +14,6 @@ import (
 	"cmp"
 	"encoding/json"
 	"fmt"
-	"io"
 	"math"
 	"os"
 	"path/filepath"
@@ -98,37 +100,4 @@ func Check(dir string, size int64) error {
 			syscall.ENOSPC, size>>20, dir, free>>20, reserve>>20)
 	}
 	return nil
-}
-
-// Meter checks the budget for files that grow in small pieces. It is for one goroutine.
-type Meter struct {
-	Dir       string
-	unchecked int64
-}
-
-// Grow is called before size bytes are added. Error: syscall.ENOSPC.
-func (m *Meter) Grow(size int) error {
-	if m.unchecked += int64(size); m.unchecked < step {
-		return nil
-	}
-	err := Check(m.Dir, m.unchecked)
-	if err == nil {
-		m.unchecked = 0
-	}
-	return err
-}
-
-// Writer writes to a new file within the budget of the directory in which it was created.
-func Writer(f *os.File) io.Writer { return &writer{f, Meter{Dir: filepath.Dir(f.Name())}} }
-
-type writer struct {
-	file  *os.File
-	meter Meter
-}
-
-func (w *writer) Write(p []byte) (int, error) {
-	if err := w.meter.Grow(len(p)); err != nil {
-		return 0, err
-	}
-	return w.file.Write(p)
 }

@@ -31,10 +31,10 @@ func TestReserve(t *testing.T) {
 			t.Errorf("%s: the reserve is %d, want %d", name, got, c.want)
 		}
 		m, limited := Meter{Dir: dir}, c.want > 0
-		if err := m.Grow(1); err != nil {
+		if err := m.grow(1); err != nil {
 			t.Errorf("%s: one byte: %v", name, err)
 		}
-		if err := m.Grow(int(size - c.want)); errors.Is(err, syscall.ENOSPC) != limited || (Spare(dir) < math.MaxInt64) != limited {
+		if err := m.grow(int(size - c.want)); errors.Is(err, syscall.ENOSPC) != limited || (Spare(dir) < math.MaxInt64) != limited {
 			t.Errorf("%s: growing into the reserve: %v, with %d bytes to spare", name, err, Spare(dir))
 		}
 	}

@@ -65,6 +65,7 @@ type file struct {
 	path     string
 	offsets  []int32 // of its blocks, and of its end
 	consumed int     // bytes of content
+	dirty    diskspace.Dirty
 }
 
 // New returns an empty spool, which the caller closes.
@@ -96,9 +97,6 @@ func (s *Spool) storeTail() error {
 	if d.ctx.Err() != nil {
 		return context.Cause(d.ctx)
 	}
-	if err := d.space.Grow(len(s.tail)); err != nil {
-		return err
-	}
 	if s.key == nil {
 		s.key = keyring.Ephemeral()
 	}
@@ -115,7 +113,7 @@ func (s *Spool) storeTail() error {
 	f := &s.files[len(s.files)-1]
 	f.offsets = append(f.offsets, f.offsets[len(f.offsets)-1]+int32(len(d.sealed)))
 	s.blocks, s.tail = s.blocks+1, s.tail[:0]
-	_, err = out.Write(d.sealed)
+	_, err = d.space.Write(out, &f.dirty, d.sealed)
 	return errors.Join(err, out.Close())
 }
 
@@ -157,7 +155,7 @@ func (s *Spool) read(p []byte, at int64, consume bool) (done int, _ error) {
 		if consume && i < s.blocks {
 			f := &s.files[i/fileBlocks]
 			if f.consumed += n; f.consumed == fileBlocks*s.dir.block {
-				f.remove()
+				s.dir.remove(f)
 			}
 		}
 	}
@@ -208,14 +206,15 @@ func (s *Spool) decode(buf, stored []byte, n int) ([]byte, error) {
 // Close deletes the content. It is idempotent.
 func (s *Spool) Close() {
 	for i := range s.files {
-		s.files[i].remove()
+		s.dir.remove(&s.files[i])
 	}
 	s.files, s.blocks, s.tail = nil, 0, nil
 }
 
-func (f *file) remove() {
+func (d *Dir) remove(f *file) {
 	if f.path != "" {
 		_ = os.Remove(f.path) // the directory's owner removes the rest, and reports errors
 		f.path = ""
+		d.space.Forget(&f.dirty)
 	}
 }

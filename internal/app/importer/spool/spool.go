@@ -40,6 +40,7 @@ type file struct {
 	*os.File
 	read, written int64
 	size          int64 // on disk
+	dirty         diskspace.Dirty
 }
 
 // New returns a Spool with files in dir; "" is the system's temporary directory.
@@ -71,12 +72,9 @@ func (s *Spool) Write(p []byte) (int, error) {
 		}
 	}
 	f := s.files[len(s.files)-1]
-	if err := s.space.Grow(int(max(0, f.written+int64(len(p))-f.size))); err != nil {
-		return 0, fmt.Errorf("%w: %w", ErrDisk, err)
-	}
 	s.sealed = append(s.sealed[:0], p...)
 	s.encrypt.XORKeyStream(s.sealed, s.sealed)
-	if _, err := f.WriteAt(s.sealed, f.written); err != nil {
+	if err := s.store(f, s.sealed); err != nil {
 		s.end = fmt.Errorf("%w: %w", ErrDisk, err) // the key stream has advanced, so nothing can follow
 		s.changed.Signal()
 		return 0, s.end
@@ -86,6 +84,21 @@ func (s *Spool) Write(p []byte) (int, error) {
 	s.unread += int64(len(p))
 	s.changed.Signal()
 	return len(p), nil
+}
+
+// store writes p after what f holds, of which the part that fits into the file's earlier size needs no more space.
+func (s *Spool) store(f *file, p []byte) error {
+	if f.written == 0 {
+		if _, err := f.Seek(0, io.SeekStart); err != nil {
+			return err
+		}
+	}
+	reused := min(int64(len(p)), f.size-f.written)
+	if _, err := s.space.Overwrite(f.File, &f.dirty, p[:reused]); err != nil {
+		return err
+	}
+	_, err := s.space.Write(f.File, &f.dirty, p[reused:])
+	return err
 }
 
 // Read implements io.Reader. It waits for the writer.
@@ -109,9 +122,11 @@ func (s *Spool) Read(p []byte) (int, error) {
 	switch {
 	case f.read < f.written:
 	case len(s.files) > 1:
+		s.space.Forget(&f.dirty)
 		f.Close()
 		s.files = s.files[1:]
 	default: // a reader that keeps up stays within the same few pages
+		s.space.Forget(&f.dirty)
 		f.read, f.written = 0, 0
 	}
 	return n, nil
