@@ -1,11 +1,12 @@
 # Everything a contributor runs; `make` alone lists it.
 .DEFAULT_GOAL := help
-.PHONY: help tools build check vulncheck test ci test-all test-changed thresholds quick soak leaks operator migration faults crashes failover pauses reconnects hostile compat frameworks fuzz bench performance kube aws stores dist test-dist test-hosts test-arm64 walk clean
+.PHONY: help tools build check vulncheck test ci test-all test-changed thresholds quick soak leaks scale operator migration faults crashes failover pauses reconnects hostile compat frameworks fuzz bench performance kube aws stores dist test-dist test-hosts test-arm64 walk clean
 
 # Options of the targets below.
 N ?= $(if $(filter compat,$(MAKECMDGOALS)),1000,200)
 TIME ?= 30s
 KEYS ?= 5000000
+SIZES ?= 400MB,4GB
 ARGS ?=
 
 # flag NAME,VARIABLE is -NAME with the variable's value, if it has one.
@@ -13,8 +14,8 @@ flag = $(if $($(2)),-$(1) $($(2)))
 
 # These build as a release does; internal/base/timerslack works only without cgo. As a prerequisite of ci or test-all,
 # test inherits the settings, so that nothing is compiled twice and the build cache serves every clone.
-build ci test-all test-changed thresholds bench performance faults crashes failover reconnects soak leaks operator migration aws stores test-dist: export CGO_ENABLED = 0
-build ci test-all test-changed thresholds bench performance faults crashes failover reconnects soak leaks operator migration aws stores test-dist: export GOFLAGS += -trimpath
+build ci test-all test-changed thresholds bench performance faults crashes failover reconnects soak leaks scale operator migration aws stores test-dist: export CGO_ENABLED = 0
+build ci test-all test-changed thresholds bench performance faults crashes failover reconnects soak leaks scale operator migration aws stores test-dist: export GOFLAGS += -trimpath
 
 help: ## this list
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-12s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -56,6 +57,9 @@ soak: tools ## with new seeds: the simulations, the tests of make test, N rounds
 
 leaks: tools ## steady load on three servers; fails if a process's memory or open files keep growing (DURATION=2h)
 	go test -count=1 -v -timeout 0 -run TestNothingKeepsGrowing ./internal/test/servers -soak $(or $(DURATION),2h)
+
+scale: tools ## as root on an idle machine: time, memory and stalls of snapshots, restores, imports and other jobs (SIZES=400MB,4GB STEPS=undo,seed-rdb)
+	go test -count=1 -v -timeout 0 -run TestJobsAtScale ./internal/test/gigabytes -sizes $(SIZES) $(call flag,steps,STEPS)
 
 operator: tools ## operator actions and mistakes on three servers and a standby (DURATION=30m SEED=1 STEPS=drill,backups+twice)
 	REDOUBT_TEST_SEED=$(SEED) go test -count=1 -v -timeout 0 -run TestCampaign ./internal/test/operator $(if $(STORES),-stores $(STORES)) $(if $(STEPS),-steps $(STEPS),-duration $(or $(DURATION),30m))

@@ -15,6 +15,7 @@
 //	sim          a whole shard under virtual time, with in-memory etcd, S3 and network
 //	placement    tests that the primary stays near etcd's leader, in that simulation
 //	scale        measures the cost of a shard among many, in that simulation
+//	gigabytes    measures snapshots, restores, imports and other jobs on limited servers, `make scale`
 //	pages        runs the commands of the README and the getting-started pages
 //	integration  tests of whole clusters, by what their users see
 //	regions      a primary region and its standby: switchovers, partitions and promotions

@@ -6,6 +6,7 @@
 //	Dev      a `redoubt dev`
 //	Machine  a `redoubt server`
 //	Network  gives each Machine a Host with its own address and disk, in private namespaces
+//	Hardware limits a Host's memory and the throughput of its disk
 //
 // Each takes the path of a program, so versions can be mixed. Every process is killed by the Cleanup of its TB.
 // A function that returns no error fails the TB instead. No type is safe for concurrent modification.

@@ -25,15 +25,25 @@ type Host struct {
 	holder  string // the PID of an idle process that keeps the namespaces
 	link    string // the router's interface to it
 	disk    string // as the router sees it
+	cgroup  string // that of its Hardware, if it has any
 }
 
 // NewHost adds a host on which nothing runs yet.
 func (n *Network) NewHost() *Host {
+	n.t.Helper()
+	if n.RealDisks {
+		return n.newHost()
+	}
+	return n.newHost("-t", "tmpfs", "-o", diskSize, "disk")
+}
+
+// newHost takes the arguments with which mount finds the disk. Without any, the disk is a directory.
+func (n *Network) newHost(source ...string) *Host {
 	t := n.t
 	t.Helper()
 	h := &Host{t: t, network: n, disk: t.TempDir()}
-	if !n.RealDisks {
-		system(t, "mount", "-t", "tmpfs", "-o", diskSize, "disk", h.disk)
+	if len(source) > 0 {
+		system(t, slices.Concat([]string{"mount"}, source, []string{h.disk})...)
 		t.Cleanup(func() { system(t, "umount", "--lazy", h.disk) })
 	}
 	holder := testenv.Start(t, testenv.Command{Name: "host", Path: "unshare", Args: []string{
@@ -50,7 +60,11 @@ func (n *Network) NewHost() *Host {
 // enter returns the command line that runs another on the host. Linux divides CPU time among sessions, so in its
 // own session a server's snapshots, which have the lowest priority, do not wait for other hosts.
 func (h *Host) enter(command ...string) []string {
-	return slices.Concat([]string{"setsid", "nsenter", "--target", h.holder, "--net", "--mount"}, command)
+	line := slices.Concat([]string{"setsid", "nsenter", "--target", h.holder, "--net", "--mount"}, command)
+	if h.cgroup == "" {
+		return line
+	}
+	return slices.Concat([]string{"sh", "-ec", `echo $$ >"$0/cgroup.procs"; exec "$@"`, h.cgroup}, line)
 }
 
 // ChangeAddress gives the host a new address. Nothing answers at the old one.

@@ -49,7 +49,23 @@ func NewMachine(t testenv.TB, name, program string) *Machine {
 // NewMachine prepares a machine on a new Host, where it uses the default ports.
 func (n *Network) NewMachine(name, program string) *Machine {
 	n.t.Helper()
-	h := n.NewHost()
+	return n.newMachine(n.NewHost(), name, program)
+}
+
+// NewMachineOn is NewMachine with limits. The server finds out how much memory it has, and keeps its temporary files
+// on its disk, as under systemd. The process must have been started by IsolateAsRoot.
+func (n *Network) NewMachineOn(hw Hardware, name, program string) *Machine {
+	n.t.Helper()
+	h := n.newHost(hw.Device)
+	h.cgroup = hw.Cgroup
+	m := n.newMachine(h, name, program)
+	must(n.t, os.MkdirAll(m.Dir.Path(home.Temp), 0o700))
+	m.AddEnv("TMPDIR=" + filepath.Join(n.mountPoint, machineDir, home.Temp))
+	return m
+}
+
+func (n *Network) newMachine(h *Host, name, program string) *Machine {
+	n.t.Helper()
 	m := &Machine{t: n.t, Name: name, Host: h, program: filepath.Join(n.t.TempDir(), "redoubt"), Dir: home.Dir(filepath.Join(h.disk, machineDir))}
 	m.env = []string{home.Env + "=" + filepath.Join(n.mountPoint, machineDir)}
 	m.Install(program)
@@ -79,7 +95,11 @@ func (m *Machine) JoinArgs(tokenFlags ...string) []string {
 // ServerArgs is the command line that Start runs.
 func (m *Machine) ServerArgs(flags []string) []string {
 	if m.Host != nil {
-		return append([]string{"server", "--name", m.Name, "--address", m.Host.Address, "--memory", "4GiB"}, flags...)
+		args := []string{"server", "--name", m.Name, "--address", m.Host.Address}
+		if m.Host.cgroup == "" {
+			args = append(args, "--memory", "4GiB")
+		}
+		return append(args, flags...)
 	}
 	return append([]string{
 		"server", "--name", m.Name, "--address", "127.0.0.1", "--memory", "1GiB", "--etcd-port", strconv.Itoa(m.Port),

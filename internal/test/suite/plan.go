@@ -91,6 +91,7 @@ var plan = []rule{
 	{pkg: "internal/test/sim", tests: "TestSimulation|TestShardedSimulation|TestSimulationWithTinyBudgets|TestBusyQueueLosesNoJobInFailovers", kind: compute, inCore: true},
 	{pkg: "internal/test/sim", kind: compute},
 	{pkg: "internal/test/placement", kind: compute},
+	{pkg: "internal/test/gigabytes", kind: compute},
 	{pkg: "internal/test/s3usage", kind: compute},
 	{pkg: "node/command", kind: compute},
 	{pkg: "node/keyspace", kind: compute},
