@@ -43,7 +43,7 @@ func etcdConfig(dir, socket string, log *slog.Logger) *embed.Config {
 
 // startEtcd runs etcd on the directory and waits until it answers.
 func startEtcd(ctx context.Context, dir, socket string, log *slog.Logger) (*etcd, error) {
-	server, err := embed.StartEtcd(etcdConfig(filepath.Join(dir, "etcd"), socket, log))
+	server, err := etcdembed.Start(etcdConfig(filepath.Join(dir, "etcd"), socket, log))
 	if err != nil {
 		return nil, fmt.Errorf("dev: start etcd: %w", err)
 	}

@@ -1,4 +1,4 @@
-// Package etcdembed configures an etcd member that runs inside the redoubt program.
+// Package etcdembed configures and starts an etcd member that runs inside the redoubt program.
 package etcdembed
 
 import (

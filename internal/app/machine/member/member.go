@@ -59,7 +59,7 @@ func Found(ctx context.Context, dir home.Dir, self roster.Machine, v roster.View
 	if err := os.RemoveAll(c.Dir); err != nil {
 		return roster.Member{}, err
 	}
-	e, err := embed.StartEtcd(c)
+	e, err := etcdembed.Start(c)
 	if err != nil {
 		return roster.Member{}, fmt.Errorf("create etcd: %w", err)
 	}
@@ -111,7 +111,7 @@ func Run(ctx context.Context, dir home.Dir, join bool, log *slog.Logger) error {
 	c.AutoCompactionMode, c.AutoCompactionRetention = embed.CompactorModePeriodic, "10s"
 	var clients clientServers
 	c.ServiceRegister = clients.add
-	e, err := embed.StartEtcd(c)
+	e, err := etcdembed.Start(c)
 	if err != nil {
 		return fmt.Errorf("start etcd: %w", err)
 	}
