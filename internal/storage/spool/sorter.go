@@ -71,16 +71,24 @@ func (s *Sorter) endRun() error {
 	if len(s.pairs) == 0 {
 		return nil
 	}
+	if err := s.eachInMemory(s.write); err != nil {
+		return err
+	}
+	s.pairs, s.content = s.pairs[:0], s.content[:0]
+	s.ends = append(s.ends, s.runs.Size())
+	return nil
+}
+
+// eachInMemory sorts the pairs that are in memory, and calls fn for them.
+func (s *Sorter) eachInMemory(fn func(key, value []byte) error) error {
 	slices.SortFunc(s.pairs, func(a, b pair) int {
 		return cmp.Or(bytes.Compare(s.content[a.key:a.value], s.content[b.key:b.value]), cmp.Compare(a.key, b.key), cmp.Compare(a.end, b.end))
 	})
 	for _, p := range s.pairs {
-		if err := s.write(s.content[p.key:p.value], s.content[p.value:p.end]); err != nil {
+		if err := fn(s.content[p.key:p.value], s.content[p.value:p.end]); err != nil {
 			return err
 		}
 	}
-	s.pairs, s.content = s.pairs[:0], s.content[:0]
-	s.ends = append(s.ends, s.runs.Size())
 	return nil
 }
 
@@ -133,6 +141,19 @@ func (s *Sorter) Each(fn func(key, value []byte) error) error {
 		return err
 	}
 	return s.merge(s.runs, s.ends, fn)
+}
+
+// Drain is Each for the last time, and closes the sorter. It releases disk space as it goes, and uses none if all
+// pairs are still in memory.
+func (s *Sorter) Drain(fn func(key, value []byte) error) error {
+	defer s.Close()
+	if s.runs.Size() == 0 {
+		return s.eachInMemory(fn)
+	}
+	if err := s.Finish(); err != nil {
+		return err
+	}
+	return s.merge(s.runs.Consuming(), s.ends, fn)
 }
 
 func (s *Sorter) merge(from io.ReaderAt, ends []int64, fn func(key, value []byte) error) error {

@@ -36,6 +36,10 @@
 // stream's consumer groups, and a value on which an effect cannot be deferred, such as GEOSEARCHSTORE. The merge asks for
 // that memory first, and fails with [ErrNoRoom] rather than take more.
 //
+// # Selected keys
+//
+// With a [Selection], a merge hands some keys to its caller instead of making a result, and leaves the others out early.
+//
 // # Verification
 //
 // A digest is a sum over keys. The result's digest is that of the base's manifest, minus the touched keys as they were,

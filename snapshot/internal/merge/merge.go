@@ -32,6 +32,8 @@ type Options struct {
 	Base Description
 	// Slots restricts the result, unless it is nil.
 	Slots *slot.Set
+	// Selection, unless nil, gets the keys in place of the result. It excludes Bound, Slots and Skip.
+	Selection *Selection
 	// Progress is told of the passes of Finish. Their total grows when one does not fit.
 	Progress func(done, total int)
 	// Skip, unless nil, makes the merge leave out effects that cannot be applied. It hears of each at least once.
@@ -114,6 +116,10 @@ func (m *Merge) logEffect(seq uint64, f wal.Effect) error {
 	c, to := &m.change, m.touched.effects
 	var tag uint64
 	switch err := c.Parse(f); {
+	case err != nil && m.o.Selection != nil:
+		return err
+	case m.o.Selection != nil && !m.o.Selection.admits(c, f):
+		return nil
 	case err != nil:
 		m.opaque, m.all = true, true
 	case c.All || len(c.Whole) > 0:
@@ -160,11 +166,14 @@ func (m *Merge) logGlobal(seq uint64, f wal.Effect) error {
 
 // Base reads the base, from a Reader whose keyspace is Options.State. Errors: ErrMismatch, and those of the Reader.
 func (m *Merge) Base(file *rdb.Reader) (err error) {
+	if m.o.Selection != nil {
+		return m.selectBase(file)
+	}
 	pages := m.o.Bound.newPages(m.o.Dir) // Split decodes consumer groups
 	defer pages.end(&err)
 	err = pages.limit(file).Split(func(r rdb.Record) io.Writer {
 		// Only decoding tells whether a stream has delivery state.
-		if m.all || m.databases[r.DB] || r.Delivery || m.names.has(hashOf(r.Key)) || !m.wants(r.Key) {
+		if m.touches(r) || r.Delivery || !m.wants(r.Key) {
 			return m.touched.keys.accept(r)
 		}
 		return m.result.accept(r)
@@ -188,6 +197,11 @@ func (m *Merge) Base(file *rdb.Reader) (err error) {
 	return nil
 }
 
+// touches reports whether the log may change a key of the base.
+func (m *Merge) touches(r rdb.Record) bool {
+	return m.all || m.databases[r.DB] || m.names.has(hashOf(r.Key))
+}
+
 func (m *Merge) wants(key []byte) bool { return m.o.Slots == nil || m.o.Slots.Has(slot.Of(key)) }
 
 // Finish completes Options.State and returns the keys, which the caller verifies and closes.
@@ -196,6 +210,11 @@ func (m *Merge) Finish(ctx context.Context) (*Keys, error) {
 	m.names, m.record, m.args, m.change = nameFilter{}, nil, nil, logslice.Change{} // free for the passes
 	if err := m.replayState(); err != nil {
 		return nil, err
+	}
+	if m.o.Selection != nil {
+		if err := m.emitUntouched(); err != nil {
+			return nil, err
+		}
 	}
 	m.progress(0, 1)
 	if err := m.replay(ctx, m.touched, 0, 1); err != nil {

@@ -203,6 +203,9 @@ func (p *pass) emit(wants func(name []byte) bool) (err error) {
 }
 
 func (p *pass) emitKey(db int, ref keyspace.Ref) error {
+	if s := p.m.o.Selection; s != nil {
+		return s.deliver(db, ref)
+	}
 	if v := p.large.valueOf(ref); v != nil {
 		return v.pieces(ref, func(piece keyspace.Piece) error { return p.m.result.addPiece(db, piece) })
 	}
