@@ -78,8 +78,7 @@ type Access struct {
 	DefaultsVersion int
 	// FinalSnapshots gives a temporary snapshot to deletions that ask for the default.
 	FinalSnapshots bool
-	// ChangesMemory bounds the sum of node_memory over the streams of changes that hold a cluster's data,
-	// and the memory for a live restore.
+	// ChangesMemory bounds the sum of node_memory over the streams of changes that hold a cluster's data.
 	ChangesMemory bytesize.Size
 	// MirrorStores are the only stores of other regions that clusters may name.
 	MirrorStores map[string]s3segments.Config
@@ -129,7 +128,7 @@ func New(c Config) *API {
 	a.imports = imports.Requests{Etcd: c.Etcd, Store: c.Store, Keys: c.Keys}
 	a.regions = &regions.Service{Etcd: c.Etcd, Store: c.Store, Own: c.Objects, Others: c.Access.MirrorStores, Logger: a.log}
 	if c.Restores != nil {
-		a.restores = &restores.Service{Etcd: c.Etcd, Store: c.Store, Objects: c.Restores, Dial: a.live.DialShard, Memory: a.streams.memory, Logger: a.log}
+		a.restores = &restores.Service{Etcd: c.Etcd, Store: c.Store, Objects: c.Restores, Dial: a.live.DialShard, Logger: a.log}
 	}
 	a.table = a.routes()
 	for _, r := range a.table {

@@ -640,8 +640,7 @@ paths:
         Works as `redoubt restore --dry-run` does, and changes nothing. The response has lines with `progress`, and a last line
         with `end` and either `plan` or `error`. It counts as a stream against the limits of the change stream.
 
-        The control plane loads the selected keys into its memory. If it grows by more than `redoubt control --changes-memory`
-        (default 1GiB), the request fails with 413.
+        The control plane sorts the selected keys in temporary files. If its disk has no room for them, the request fails with 413.
       requestBody: {required: true, content: {application/json: {schema: {$ref: "#/components/schemas/RestoreRequest"}}}}
       responses:
         "200": {description: One JSON object per line, content: {application/x-ndjson: {schema: {$ref: "#/components/schemas/StreamNote"}}}}
@@ -964,7 +963,7 @@ components:
         | `/problems/phase` | 409 | The current phase of the cluster, import or restore does not allow the request |
         | `/problems/unfinished` | 409 | Another restore must be resumed or canceled first |
         | `/problems/gone` | 410 | The position is not in the log, or the cursor is no longer valid |
-        | `/problems/too-large` | 413 | The body is too large, or the cluster's data does not fit in `--changes-memory` |
+        | `/problems/too-large` | 413 | The body is too large, the cluster's data does not fit in `--changes-memory`, or a restore lacks temporary disk space |
         | `/problems/media-type` | 415 | The body is not JSON |
         | `/problems/invalid` | 422 | Field values are invalid; see `errors` |
         | `/problems/version-required` | 428 | The change does not say which version it is based on |

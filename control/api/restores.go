@@ -11,6 +11,7 @@ import (
 	"github.com/redoubtdb/redoubt/control/spec"
 	"github.com/redoubtdb/redoubt/control/wire"
 	"github.com/redoubtdb/redoubt/internal/app/restore"
+	"github.com/redoubtdb/redoubt/internal/app/restore/restorejob"
 	"github.com/redoubtdb/redoubt/snapshot"
 )
 
@@ -128,9 +129,9 @@ func restoreError(err error) error {
 		return refuse(http.StatusConflict, wire.ProblemUnfinished, "Another restore is unfinished")
 	case errors.Is(err, restore.ErrTooOld), errors.Is(err, restore.ErrImporting), errors.Is(err, restore.ErrResharded), errors.Is(err, restores.ErrOldControlPlane):
 		return wrongPhase(err.Error())
-	case errors.Is(err, restores.ErrTooLarge):
+	case errors.Is(err, restorejob.ErrNoSpace):
 		return refuse(http.StatusRequestEntityTooLarge, wire.ProblemTooLarge, "Too large")
-	case errors.Is(err, restores.ErrNoPrimary):
+	case errors.Is(err, restores.ErrNoPrimary), errors.Is(err, restorejob.ErrDied):
 		return busy("%v: try again", err)
 	}
 	return err

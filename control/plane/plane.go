@@ -7,7 +7,6 @@
 package plane
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -196,10 +195,7 @@ func (p *Plane) runRestores(ctx context.Context, f reconcile.Fence) {
 	defer closing.Wait()
 	primaries := live.New(p.cfg.Etcd, p.cfg.Backup.Store, p.cfg.Logger)
 	closing.Go(func() { primaries.Run(ctx) })
-	service := &restores.Service{
-		Etcd: p.cfg.Etcd, Store: p.store, Objects: p.reader(), Dial: primaries.DialShard,
-		Memory: cmp.Or(p.cfg.Access.ChangesMemory, api.DefaultChangesMemory), Logger: p.cfg.Logger,
-	}
+	service := &restores.Service{Etcd: p.cfg.Etcd, Store: p.store, Objects: p.reader(), Dial: primaries.DialShard, Logger: p.cfg.Logger}
 	(&restores.Runner{Service: service, Leader: f.Holds(), Audit: p.cfg.Access.Audit, Clock: p.cfg.Clock}).Run(ctx)
 }
 

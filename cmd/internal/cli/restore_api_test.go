@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"syscall"
 	"testing"
 	"time"
 
@@ -17,6 +18,7 @@ import (
 
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/exit"
 	"github.com/redoubtdb/redoubt/internal/app/restore"
+	"github.com/redoubtdb/redoubt/internal/app/restore/restorejob"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 )
 
@@ -152,7 +154,21 @@ func TestRestoreWithAToken(t *testing.T) {
 	if text := <-said; !strings.Contains(text, "continues the restore") {
 		t.Errorf("after Ctrl-C: %s", text)
 	}
+
+	// First only the restore's own process is killed. The control plane reports that, and tries again.
+	killed := restoreProcess(t, l, 0)
+	if err := syscall.Kill(killed, syscall.SIGKILL); err != nil {
+		t.Fatal(err)
+	}
+	orphan := restoreProcess(t, l, killed)
+	operator.run(exit.OK, "it was killed", "restore", "--status")
 	l.proc.Kill()
+	testenv.Eventually(t, time.Minute, "the restore's process ends with the control plane", func(context.Context) error {
+		if args, _ := os.ReadFile(fmt.Sprintf("/proc/%d/cmdline", orphan)); strings.Contains(string(args), restorejob.Command) {
+			return errors.New("it is running")
+		}
+		return nil
+	})
 	l.proc.Restart()
 	l.ready()
 	shop = l.primary("shop")
@@ -180,6 +196,27 @@ func TestRestoreWithAToken(t *testing.T) {
 		}
 	}
 	changesMatchDirectAccess(t, l, reader, key)
+}
+
+// restoreProcess waits until the control plane has a child for a restore, other than a former one, and returns its ID.
+func restoreProcess(t *testing.T, l *laptop, former int) (pid int) {
+	t.Helper()
+	parent := fmt.Sprintf("\nPPid:\t%d\n", l.proc.PID())
+	testenv.Eventually(t, time.Minute, "a process runs the restore", func(context.Context) error {
+		folders, err := filepath.Glob("/proc/[0-9]*")
+		for _, folder := range folders {
+			if status, _ := os.ReadFile(folder + "/status"); !strings.Contains(string(status), parent) {
+				continue
+			}
+			args, _ := os.ReadFile(folder + "/cmdline")
+			pid, _ = strconv.Atoi(filepath.Base(folder))
+			if pid != former && strings.Contains(string(args), restorejob.Command) {
+				return nil
+			}
+		}
+		return errors.Join(err, errors.New("there is none"))
+	})
+	return pid
 }
 
 // directAccess returns a function that runs the program on the cluster shop with etcd and S3, and returns its output.

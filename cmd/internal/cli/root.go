@@ -66,7 +66,7 @@ hand also need --etcd and --store, which a command's --help-all describes.
 	add("Administration", apicmd.NewACL(), apicmd.NewToken(), apicmd.NewParameterGroup(), apicmd.NewOperation(), apicmd.NewEvent(), reshardcmd.New(), etcdcmd.New(), storecmd.New())
 	add("Components and other deployments", servercmd.NewRelay(), servercmd.NewNode(), servercmd.NewAgent(), servercmd.NewControl(), mirrorcmd.New(),
 		apicmd.NewHost(), statuscmd.NewHealth())
-	root.AddCommand(newVersion(), devcmd.NewChild())
+	root.AddCommand(newVersion(), devcmd.NewChild(), restorecmd.NewJob())
 	acceptClusterEitherWay(root)
 	return root
 }

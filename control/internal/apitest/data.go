@@ -8,6 +8,7 @@ import (
 
 	"github.com/redoubtdb/redoubt/control/spec"
 	"github.com/redoubtdb/redoubt/internal/app/changes"
+	"github.com/redoubtdb/redoubt/internal/base/child"
 	"github.com/redoubtdb/redoubt/internal/crypto/keyring"
 	"github.com/redoubtdb/redoubt/internal/storage/logread"
 	"github.com/redoubtdb/redoubt/s3segments"
@@ -57,6 +58,10 @@ func (data) Lost(_ context.Context, _ string, _ []string, promotion uint64, _ ch
 		return nil, changes.ErrNoPromotion
 	}
 	return &changes.LostReport{Promotion: 2, Gaps: []string{"a gap"}}, fn(&changes.Change{Seq: 1})
+}
+
+func (data) Command(ctx context.Context, _ string, _ []string, args ...string) *child.Cmd {
+	return child.Command(ctx, "", args, nil, "") // without a program, it cannot start
 }
 
 func (data) Open(context.Context, string, []string) (*s3segments.Store, *keyring.Keys, error) {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/redoubtdb/redoubt/control/wire"
 	"github.com/redoubtdb/redoubt/internal/app/restore"
+	"github.com/redoubtdb/redoubt/internal/app/restore/restorejob"
 	"github.com/redoubtdb/redoubt/internal/app/restore/restorewire"
 	"github.com/redoubtdb/redoubt/internal/base/backoff"
 	"github.com/redoubtdb/redoubt/internal/telemetry/audit"
@@ -30,7 +31,7 @@ var errReplaced = errors.New("the restore ended outside the API, and another has
 
 // permanent lists the errors that another attempt would not fix.
 var permanent = []error{
-	ErrTooLarge, errReplaced, snapshot.ErrOutOfReach,
+	restorejob.ErrNoSpace, errReplaced, snapshot.ErrOutOfReach,
 	restore.ErrRequest, restore.ErrUnfinished, restore.ErrResharded, restore.ErrMemory, restore.ErrTooOld, restore.ErrImporting, restore.ErrDenied,
 }
 
@@ -106,12 +107,13 @@ func (a *attempt) carryOut(ctx context.Context) (result restore.Result, _ error)
 	ctx, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
 	reporting.Go(func() { stop(a.report(ctx)) })
-	err := withinMemory(ctx, a.Memory, func(ctx context.Context) error {
-		return a.withRestorer(ctx, a.job.Cluster, a.job.User, func(r *restore.Restorer) (err error) {
-			result, err = a.work(ctx, r)
-			return err
-		})
+	err := a.withRestorer(ctx, a.job.Cluster, a.job.User, func(r *restore.Restorer) (err error) {
+		result, err = a.work(ctx, r)
+		return err
 	})
+	if err != nil && ctx.Err() != nil {
+		err = context.Cause(ctx)
+	}
 	return result, err
 }
 
@@ -143,12 +145,11 @@ func (a *attempt) work(ctx context.Context, r *restore.Restorer) (result restore
 	progress := func(phase string, done, total int64) {
 		a.progress.Store(&wire.RestoreProgress{Phase: phase, Done: done, Total: total})
 	}
-	plan, err := r.Replan(ctx, basis, progress)
-	if err != nil {
-		return result, err
+	outcome, err := a.runJob(ctx, a.job.Cluster, restorejob.Job{Actor: a.job.User, Basis: &basis, Apply: true}, progress)
+	if outcome.Result != nil {
+		result = *outcome.Result
 	}
-	defer plan.Close()
-	return plan.Apply(ctx, progress)
+	return result, err
 }
 
 // report stores the progress until ctx ends, or returns why the attempt must stop.

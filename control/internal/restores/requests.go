@@ -12,12 +12,18 @@ import (
 	"github.com/redoubtdb/redoubt/control/store"
 	"github.com/redoubtdb/redoubt/control/wire"
 	"github.com/redoubtdb/redoubt/internal/app/restore"
+	"github.com/redoubtdb/redoubt/internal/app/restore/restorejob"
 	"github.com/redoubtdb/redoubt/internal/app/restore/restorewire"
 	"github.com/redoubtdb/redoubt/internal/base/moment"
 )
 
-// askWithin is how long a request waits for the primary's record of a restore.
-const askWithin = 5 * time.Second
+const (
+	// askWithin is how long a request waits for the primary's record of a restore.
+	askWithin = 5 * time.Second
+	// maxPlanners bounds the plans that a control plane makes at once, because each takes memory and disk space. With
+	// two, one long plan does not delay an urgent one.
+	maxPlanners = 2
+)
 
 var (
 	// ErrNoPrimary is the error when the primary does not respond in time.
@@ -41,49 +47,65 @@ func Check(in wire.RestoreRequest) error {
 	return request.Check()
 }
 
-// Plan makes the plan of a request that passes Check. It changes nothing. Errors: ErrTooLarge, and those of
-// restore.Restorer.Plan and Resume.
-func (s *Service) Plan(ctx context.Context, c Cluster, by string, in wire.RestoreRequest, progress restore.Progress) (summary wire.RestorePlan, _ error) {
+// Plan makes the plan of a request that passes Check. It changes nothing. Errors: those of restorejob.Run.
+func (s *Service) Plan(ctx context.Context, c Cluster, by string, in wire.RestoreRequest, progress restore.Progress) (none wire.RestorePlan, _ error) {
 	request, err := restorewire.DecodeRequest(in, time.Now().UTC())
 	if err != nil {
-		return summary, err
+		return none, err
 	}
-	err = withinMemory(ctx, s.Memory, func(ctx context.Context) error {
-		return s.withRestorer(ctx, c, by, func(r *restore.Restorer) (err error) {
-			var plan *restore.Plan
-			if in.Resume {
-				plan, err = s.resume(ctx, c, r, progress)
-			} else {
-				plan, err = r.Plan(ctx, request, progress)
-			}
-			if err == nil {
-				summary = restorewire.EncodePlan(plan.Summary)
-				plan.Close()
-			}
-			return err
-		})
-	})
-	return summary, err
+	done, err := s.awaitPlanner(ctx, progress)
+	if err != nil {
+		return none, err
+	}
+	defer done()
+
+	var outcome restorejob.Outcome
+	if in.Resume {
+		outcome, err = s.planResumption(ctx, c, by, progress)
+	} else {
+		outcome, err = s.runJob(ctx, c, restorejob.Job{Actor: by, Request: &request}, progress)
+	}
+	if err != nil {
+		return none, err
+	}
+	return restorewire.EncodePlan(outcome.Summary), nil
 }
 
-// resume plans the cluster's unfinished restore, or else an unfinished job that the cluster has not heard of.
-func (s *Service) resume(ctx context.Context, c Cluster, r *restore.Restorer, progress restore.Progress) (*restore.Plan, error) {
-	plan, err := r.Resume(ctx, progress)
+// awaitPlanner waits until fewer than maxPlanners plans are being made. The caller calls done after its own.
+func (s *Service) awaitPlanner(ctx context.Context, progress restore.Progress) (done func(), _ error) {
+	s.planning.Do(func() { s.planners = make(chan struct{}, maxPlanners) })
+	tick := time.NewTicker(pollEvery)
+	defer tick.Stop()
+	for {
+		select {
+		case s.planners <- struct{}{}:
+			return func() { <-s.planners }, nil
+		case <-tick.C:
+			progress("waiting for the plans of other restores", 0, 0)
+		case <-ctx.Done():
+			return nil, context.Cause(ctx)
+		}
+	}
+}
+
+// planResumption plans the cluster's unfinished restore, or else an unfinished job that the cluster has not heard of.
+func (s *Service) planResumption(ctx context.Context, c Cluster, by string, progress restore.Progress) (none restorejob.Outcome, _ error) {
+	outcome, err := s.runJob(ctx, c, restorejob.Job{Actor: by}, progress)
 	if !errors.Is(err, restore.ErrNone) {
-		return plan, err
+		return outcome, err
 	}
 	j, err := s.changeJob(ctx, c, func(*job) error { return nil })
 	if err != nil {
-		return nil, err
+		return none, err
 	}
 	if j.Begun || j.State != wire.RestoreRunning && j.State != wire.RestoreStopped {
-		return nil, restore.ErrNone
+		return none, restore.ErrNone
 	}
 	basis, err := restorewire.DecodeBasis(j.Basis)
 	if err != nil {
-		return nil, err
+		return none, err
 	}
-	return r.Replan(ctx, basis, progress)
+	return s.runJob(ctx, c, restorejob.Job{Actor: by, Basis: &basis}, progress)
 }
 
 // Start asks the leader to apply a plan, or to resume it. Errors: ErrOldControlPlane, restore.ErrRequest,

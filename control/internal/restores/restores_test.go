@@ -1,10 +1,8 @@
 package restores
 
 import (
-	"context"
 	"errors"
 	"os"
-	"runtime"
 	"testing"
 	"time"
 
@@ -87,19 +85,5 @@ func TestJobBelongsToOneClusterAndLeader(t *testing.T) {
 		if j, err := s.changeJob(t.Context(), Cluster{Name: "shop", Created: time.Unix(created, 0)}, func(*job) error { return nil }); err != nil || j.State != want {
 			t.Errorf("the cluster created at %d: %+v, %v", created, j, err)
 		}
-	}
-}
-
-func TestWorkStopsAtTheMemoryLimit(t *testing.T) {
-	runtime.GC()
-	err := withinMemory(t.Context(), 1<<20, func(ctx context.Context) error {
-		held := make([]byte, 64<<20)
-		defer runtime.KeepAlive(held)
-		runtime.GC()
-		<-ctx.Done()
-		return ctx.Err()
-	})
-	if !errors.Is(err, ErrTooLarge) {
-		t.Error(err)
 	}
 }

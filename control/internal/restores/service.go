@@ -6,15 +6,18 @@
 // one was. For the same reason the cluster needs no fence against a deposed leader: two processes that apply one plan
 // never repeat a step.
 //
+// Plans are made and applied by a child process (package restorejob), so a restore that is killed does not take the
+// control plane with it. Its attempt fails, and the next one resumes.
+//
 // A job whose restore has begun is only ever resumed, so a restore that was canceled outside the API stays canceled.
 package restores
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"log/slog"
 	"net"
+	"sync"
 	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
@@ -22,10 +25,10 @@ import (
 	"github.com/redoubtdb/redoubt/control/store"
 	"github.com/redoubtdb/redoubt/control/wire"
 	"github.com/redoubtdb/redoubt/internal/app/restore"
-	"github.com/redoubtdb/redoubt/internal/base/bytesize"
+	"github.com/redoubtdb/redoubt/internal/app/restore/restorejob"
+	"github.com/redoubtdb/redoubt/internal/base/child"
 	"github.com/redoubtdb/redoubt/internal/crypto/keyring"
 	"github.com/redoubtdb/redoubt/internal/storage/clusterlog"
-	"github.com/redoubtdb/redoubt/node/observer"
 	"github.com/redoubtdb/redoubt/s3segments"
 )
 
@@ -33,6 +36,8 @@ import (
 type Objects interface {
 	// Open returns a cluster's objects and the data keys that its master keys unwrap. The caller closes the store.
 	Open(ctx context.Context, cluster string, masterKeys []string) (*s3segments.Store, *keyring.Keys, error)
+	// Command prepares a child process of this program that reaches the cluster with those master keys.
+	Command(ctx context.Context, cluster string, masterKeys []string, args ...string) *child.Cmd
 }
 
 // Service is what requests and the Runner need. It is safe for concurrent use.
@@ -41,10 +46,11 @@ type Service struct {
 	Store   *store.Store
 	Objects Objects
 	// Dial connects to a shard's primary. The log records actor as the user.
-	Dial func(ctx context.Context, cluster string, shard int, actor string) (net.Conn, error)
-	// Memory bounds by how much the process may grow for a restore.
-	Memory bytesize.Size
+	Dial   func(ctx context.Context, cluster string, shard int, actor string) (net.Conn, error)
 	Logger *slog.Logger
+
+	planning sync.Once
+	planners chan struct{} // has an element for each plan that is being made
 }
 
 // Cluster identifies a cluster.
@@ -62,14 +68,16 @@ func (s *Service) withRestorer(ctx context.Context, c Cluster, by string, work f
 		return err
 	}
 	defer objects.Close()
-	primary := restore.Primary{Dial: func(ctx context.Context, shard int) (net.Conn, error) {
-		nc, err := s.Dial(ctx, c.Name, shard, by)
-		if errors.Is(err, observer.ErrTooOld) {
-			err = restore.ErrTooOld
-		}
-		return nc, err
-	}}
+	primary := restorejob.Primary(func(ctx context.Context, shard int) (net.Conn, error) { return s.Dial(ctx, c.Name, shard, by) })
 	return work(restore.Open(clusterlog.Open(s.Etcd, objects, keys, c.Name, s.Logger), 0, primary))
+}
+
+// runJob runs a job in a child process.
+func (s *Service) runJob(ctx context.Context, c Cluster, j restorejob.Job, progress restore.Progress) (restorejob.Outcome, error) {
+	command := func(ctx context.Context) *child.Cmd {
+		return s.Objects.Command(ctx, c.Name, c.MasterKeys, restorejob.Command)
+	}
+	return restorejob.Run(ctx, command, j, progress, s.Logger.With("cluster", c.Name))
 }
 
 // note records an event, which tokens of every role can read, so it must not name keys.

@@ -57,18 +57,25 @@ func (a *applying) onPrimary(ctx context.Context, pt *part, try func(l *link, ad
 // run runs the remaining steps of a part.
 func (a *applying) run(ctx context.Context, pt *part) error {
 	if pt.steps == nil {
-		if err := a.compute(ctx, pt, &Summary{Basis: a.Summary.Basis}, a.about(pt, a.progress)); err != nil {
+		if err := a.compute(ctx, pt, true, &Summary{Basis: a.Summary.Basis}, a.about(pt, a.progress)); err != nil {
 			return err
 		}
 		defer pt.release()
+		if pt.steps.count != pt.count {
+			return errOtherPlan
+		}
 	}
+	var queue *stepQueue
 	return a.onPrimary(ctx, pt, func(l *link, advanced func()) error {
 		st, err := a.join(l, pt)
 		if err != nil {
 			return err
 		}
+		if queue == nil || st.last.Done() < queue.first {
+			queue = newStepQueue(pt, a.restorer.budget)
+		}
 		w := &writer{
-			applying: a, loaded: &pt.loaded, conn: l.conn, log: a.restorer.log(l.shard),
+			applying: a, queue: queue, conn: l.conn, log: a.restorer.log(l.shard),
 			record: st.last, elsewhere: a.records.sum().Done() - st.last.Done(), maxBulk: st.maxBulk,
 		}
 		for w.record.State == Unfinished {

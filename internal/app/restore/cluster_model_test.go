@@ -74,7 +74,8 @@ func (m *clusterModel) run() {
 		m.writing(change)
 		for i, to := range []pastState{m.past[before+m.rand.IntN(len(m.past)-before)], unsharded, m.past[m.rand.IntN(len(m.past))]} {
 			m.snapshot(m.members()[m.rand.IntN(2)], 0)
-			m.maxHeld = int64(m.rand.IntN(2)) * maxHeld
+			m.Hold = int64(m.rand.IntN(2)) * defaultHold
+			m.budget = []int64{tinyBudget, defaultBudget}[(round+i)%2]
 			req := Request{At: to.at, Mode: []Mode{Missing, Overwrite, Exact}[(round+i)%3], Match: []string{[]string{"*", "k*[0-6]"}[m.rand.IntN(2)]}}
 			m.restoreThrough(req, to.data, []string{"crash", "failover", "interruption"}[(2*round+i)%3])
 		}

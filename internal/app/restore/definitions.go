@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/redoubtdb/redoubt/internal/app/restore/past"
 	"github.com/redoubtdb/redoubt/node/command"
 	"github.com/redoubtdb/redoubt/node/keyspace"
 	"github.com/redoubtdb/redoubt/snapshot"
@@ -108,8 +107,12 @@ func (p *Plan) compareDefinitions(ctx context.Context, pt *part, progress Progre
 		return nil
 	}
 	load := func(at *snapshot.CutShard) (*keyspace.Keyspace, error) {
-		ks, err := p.restorer.loadWith(ctx, at, progress, func(s past.Source, at past.Point) (*keyspace.Keyspace, error) { return s.LoadDefinitions(ctx, at) })
-		return ks, ofShard(p.Summary.Basis.Sharded(), at.Shard, err)
+		var ks *keyspace.Keyspace
+		err := p.readPast(ctx, at, func(log shardLog) (err error) {
+			ks, err = log.loadDefinitions(ctx, at.CutPoint, progress)
+			return err
+		})
+		return ks, err
 	}
 	now, err := load(pt.now)
 	if err != nil {

@@ -10,10 +10,19 @@
 // # The plan
 //
 // A plan compares the selected keys at two points of the log: the requested one, and the log's end when the
-// plan is made, its position. Both states are rebuilt from snapshots and the log (package past), without
+// plan is made, its position. Both states are rebuilt from snapshots and the log (snapshot.KeyList), without
 // work for the nodes. A Basis holds everything that a plan depends on, so any process computes the same
 // steps from it. That is how a plan is confirmed in one request and applied in another (Replan), and how an
 // interrupted restore continues (Resume).
+//
+// # Memory
+//
+// Both states of the keys that may differ are sorted on disk, and compared in one pass. That gives the steps in their
+// order, deletions first and then by database and name, and they go to disk too. The plan's checksum covers that order,
+// so it must never change: a restore that an earlier release began has to resume.
+//
+// In memory are one partition of the keys, one run of the sort, hashes of a bounded number of names, a bit for each
+// step, and a few copies of the largest value and of those that it was computed from.
 //
 // # Guarantees
 //

@@ -16,8 +16,8 @@ type earlyExpiries struct {
 	planned int64 // Unix milliseconds
 
 	// keys has the candidates. A value says that no client has written the key since the restore point.
-	keys    map[keyName]bool
-	size    int          // of keys, in bytes
+	keys    keyTable
+	size    int          // of their names, see maxNamed
 	flushed map[int]bool // databases, including swapped ones
 	all     bool         // all databases were flushed
 
@@ -27,7 +27,7 @@ type earlyExpiries struct {
 }
 
 func newEarlyExpiries(planned time.Time) *earlyExpiries {
-	return &earlyExpiries{planned: planned.UnixMilli(), keys: map[keyName]bool{}, flushed: map[int]bool{}}
+	return &earlyExpiries{planned: planned.UnixMilli(), flushed: map[int]bool{}}
 }
 
 // expired notes that an entry dated after the plan has expired a key or some of its fields.
@@ -35,9 +35,8 @@ func (x *earlyExpiries) expired(e *wal.Entry, key logslice.Key, unwritten bool) 
 	if x.firstSeq == 0 {
 		x.firstSeq, x.firstAt = e.Seq, e.Time
 	}
-	name := keyName{key.DB, string(key.Name)}
-	if _, known := x.keys[name]; !known && x.size < maxNamed { // further keys are restored like any deleted one
-		x.keys[name] = unwritten
+	if _, known := x.keys.get(key.DB, key.Name); !known && x.size < maxNamed { // further keys are restored like any deleted one
+		x.keys.set(key.DB, key.Name, unwritten)
 		x.size += perName + len(key.Name)
 	}
 }
@@ -49,20 +48,23 @@ func (x *earlyExpiries) written(c *logslice.Change) {
 		x.flushed[db] = true
 	}
 	for _, w := range c.Writes {
-		if x.keys[keyName{w.DB, string(w.Name)}] {
-			x.keys[keyName{w.DB, string(w.Name)}] = false
+		if unwritten, _ := x.keys.get(w.DB, w.Name); unwritten {
+			x.keys.set(w.DB, w.Name, false)
 		}
 	}
 }
 
 // only reports whether nothing but expiry has changed a candidate.
-func (x *earlyExpiries) only(name keyName) bool { return x.keys[name] && !x.all && !x.flushed[name.db] }
+func (x *earlyExpiries) only(db int, name []byte) bool {
+	unwritten, _ := x.keys.get(db, name)
+	return unwritten && !x.all && !x.flushed[db]
+}
 
 // count adds a key to the summary if its verdict undoes an early expiry.
-func (x *earlyExpiries) count(s *Summary, name keyName, v verdict) {
-	if _, candidate := x.keys[name]; candidate && (v == create || v == overwrite) {
+func (x *earlyExpiries) count(s *Summary, db int, name []byte, v verdict) {
+	if _, candidate := x.keys.get(db, name); candidate && (v == create || v == overwrite) {
 		x.found = true
-		s.ExpiredEarly.add(name.db, []byte(name.name))
+		s.ExpiredEarly.add(db, name)
 	}
 }
 

@@ -95,6 +95,9 @@ type attempt struct {
 func modelRound(t *testing.T, seed uint64, seen map[string]int) {
 	s, r := startShard(t, seed, seed%2 == 1), rand.New(rand.NewPCG(seed, 0))
 	s.batchKeys = 3
+	if seed%3 != 0 {
+		s.budget = tinyBudget
+	}
 	ctx, stop := context.WithCancel(t.Context())
 	var writers sync.WaitGroup
 	defer writers.Wait()
@@ -240,6 +243,11 @@ func replay(t *testing.T, entries []*wal.Entry, included func(seq uint64, unit i
 		}
 	})
 	return ks
+}
+
+type keyName struct {
+	db   int
+	name string
 }
 
 // visible removes what has expired at a time, and returns the digests of the rest.

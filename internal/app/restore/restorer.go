@@ -13,19 +13,32 @@ import (
 	"github.com/redoubtdb/redoubt/snapshot"
 )
 
-// Restorer restores keys of a cluster. It is safe for concurrent use.
+// Restorer restores keys of a cluster. It is safe for concurrent use, once its fields are set.
 type Restorer struct {
+	// TempDir is where plans keep their files; "" is the system's.
+	TempDir string
+	// Hold is how many bytes of values a plan may have on disk, and still keep those of the next shard. The other shards'
+	// are rebuilt when Apply reaches them. So 0 is fastest for a plan that is only shown.
+	Hold int64
+
 	cluster   *clusterlog.Cluster
 	shard     int
 	primary   Primary
 	batchKeys int
-	maxHeld   int64
+	budget    int64
 }
+
+const (
+	defaultHold = 1 << 30
+	// defaultBudget is the memory for the keys that are replayed at a time. That for sorting and for tables of keys
+	// follows from it.
+	defaultBudget = 64 << 20
+)
 
 // Open does no I/O. The cluster needs Etcd and Store, and Keys if its log is encrypted. shard counts only while
 // the cluster is not sharded.
 func Open(c *clusterlog.Cluster, shard int, p Primary) *Restorer {
-	return &Restorer{cluster: c, shard: shard, primary: p, batchKeys: batchKeys, maxHeld: maxHeld}
+	return &Restorer{Hold: defaultHold, cluster: c, shard: shard, primary: p, batchKeys: batchKeys, budget: defaultBudget}
 }
 
 // Plan makes the plan for a request. It changes nothing. The caller closes the plan.
@@ -62,7 +75,10 @@ func (r *Restorer) Plan(ctx context.Context, req Request, progress Progress) (*P
 	return p, err
 }
 
-var errNoBasis = fmt.Errorf("%w: this is not the basis of a plan", ErrRequest)
+var (
+	errNoBasis   = fmt.Errorf("%w: this is not the basis of a plan", ErrRequest)
+	errOtherPlan = fmt.Errorf("%w: the log no longer gives the same plan; make a new one", ErrRequest)
+)
 
 func (b Basis) check() error {
 	switch {
@@ -93,7 +109,7 @@ func (r *Restorer) Replan(ctx context.Context, b Basis, progress Progress) (*Pla
 	p, err := r.build(ctx, b, c, progress.orNone())
 	if err == nil && p.Summary.Basis.Checksum != b.Checksum {
 		p.Close()
-		return nil, fmt.Errorf("%w: the log no longer gives the same plan; make a new one", ErrRequest)
+		return nil, errOtherPlan
 	}
 	return p, err
 }

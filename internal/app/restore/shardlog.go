@@ -5,10 +5,10 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/redoubtdb/redoubt/internal/app/restore/past"
 	"github.com/redoubtdb/redoubt/internal/storage/clusterlog"
 	"github.com/redoubtdb/redoubt/internal/storage/logread"
 	"github.com/redoubtdb/redoubt/internal/storage/logslice"
+	"github.com/redoubtdb/redoubt/node/command"
 	"github.com/redoubtdb/redoubt/node/keyspace"
 	"github.com/redoubtdb/redoubt/snapshot"
 	"github.com/redoubtdb/redoubt/wal"
@@ -37,19 +37,45 @@ func (l shardLog) endOf(ctx context.Context, seq, last uint64) (end time.Time, _
 	return end, l.ExplainGap(ctx, seq, err)
 }
 
-// load rebuilds the wanted keys of a shard in a cut, as past.Source.Load does.
-func (r *Restorer) load(ctx context.Context, at *snapshot.CutShard, wanted *logslice.Set, progress Progress) (*keyspace.Keyspace, error) {
-	return r.loadWith(ctx, at, progress, func(s past.Source, at past.Point) (*keyspace.Keyspace, error) { return s.Load(ctx, at, wanted) })
+// includes reports whether a unit comes before a point.
+func includes(p Point, seq uint64, unit int) bool {
+	return seq <= p.Seq || seq == p.Seq+1 && unit < p.Units
 }
 
-func (r *Restorer) loadWith(ctx context.Context, at *snapshot.CutShard, progress Progress, load func(past.Source, past.Point) (*keyspace.Keyspace, error)) (*keyspace.Keyspace, error) {
-	log, err := r.cluster.PastShard(ctx, at.Shard)
-	if err != nil {
-		return nil, err
-	}
-	source := past.Source{Shard: log, Kept: at.Ownership.Kept(), Progress: progress}
-	ks, err := load(source, past.Point{Seq: at.Seq, Units: at.Units})
-	return ks, log.ExplainGap(ctx, at.Seq, err)
+// changesDefinitions reports whether an effect changes search indexes, their aliases or function libraries.
+func changesDefinitions(f wal.Effect) bool {
+	return command.IsIndexEffect(f.Args) || command.IsIndexBuildEffect(f.Args) || command.EqualFold(f.Args[0], "FUNCTION")
+}
+
+// loadDefinitions rebuilds the index definitions and function libraries at a point, without keys. The caller closes them.
+func (l shardLog) loadDefinitions(ctx context.Context, at Point, progress Progress) (*keyspace.Keyspace, error) {
+	last := at.Seq + uint64(min(at.Units, 1))
+	return l.LoadPart(ctx, at.Seq, keyspace.Config{}, func(ks *keyspace.Keyspace, base *snapshot.Base) error {
+		var from wal.Position
+		if base != nil {
+			from = base.Position()
+			err := base.Select(ctx, ks, func(int, []byte) bool { return false }, func(p snapshot.Progress) {
+				progress("scanning the snapshot", p.Bytes, p.TotalBytes)
+			})
+			if err != nil {
+				return err
+			}
+		}
+		replayer := command.NewReplayer(command.NewTable(command.LibraryEffects()), ks, nil)
+		end, err := l.Log.Read(ctx, from, last, func(e *wal.Entry, _ logread.Place) error {
+			progress("reading index definitions", int64(e.Seq-from.Seq), int64(last-from.Seq))
+			return logslice.Effects(e, func(unit int, f wal.Effect) error {
+				if !includes(at, e.Seq, unit) || !changesDefinitions(f) {
+					return nil
+				}
+				return replayer.Apply([]wal.Effect{f})
+			})
+		})
+		if err == nil && end.Seq != last {
+			err = logslice.ErrOtherLog
+		}
+		return err
+	})
 }
 
 // ofShard names the shard in an error, if the cluster is sharded.

@@ -71,6 +71,9 @@ It is refused while its shards are moving slots.
 			return err
 		}
 		defer b.close()
+		if o.dryRun {
+			b.restorer.Hold = 0
+		}
 		if err = o.run(ctx, cmd, b); errors.Is(err, restore.ErrDenied) {
 			return fmt.Errorf("%w\nGive the password as REDISCLI_AUTH and the user with --user. The user needs +liverestore, +restore and, for --exact, +del", err)
 		}
