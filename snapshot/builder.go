@@ -90,7 +90,9 @@ func (b builder) loadSnapshot(ctx context.Context, c candidate) (*replay, error)
 
 func (b builder) verifyKeys(shard int) func(*replay) error {
 	return func(st *replay) error {
-		b.meter.phase(Progress{Phase: PhaseCheck, Shard: shard})
+		b.meter.phase(Progress{Phase: PhaseCheck, Shard: shard, TotalBytes: st.keys.Size()})
+		st.keys.Watch(b.meter.bytes)
+		defer st.keys.Watch(nil)
 		return st.keys.Verify()
 	}
 }

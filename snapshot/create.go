@@ -85,6 +85,11 @@ func (r *Repo) create(ctx context.Context, o CreateOptions, m *Manifest) (err er
 			o.Stepped(note)
 		}
 	}
+	orders := make([]order, len(o.Shards))
+	for i, s := range o.Shards {
+		orders[i] = order{Source: s, target: targets[i]}
+	}
+	p.expect(createSteps(r.workloads(ctx, p, orders...)))
 	return r.storeAll(ctx, m, o.TempDir, len(o.Shards), p, func(i int, dir string) error {
 		return r.createShard(ctx, o.Shards[i], targets[i], dir, m, p)
 	})
@@ -156,7 +161,7 @@ func (r *Repo) createShard(ctx context.Context, src Source, t target, dir string
 
 // writeChecked writes and checks the file of a shard whose data is st, and closes st.
 func (r *Repo) writeChecked(ctx context.Context, st *replay, src Source, file *scratch, m *Manifest, p *meter) (Shard, error) {
-	p.phase(Progress{Phase: PhaseWrite, Shard: src.Shard})
+	p.phase(Progress{Phase: PhaseWrite, Shard: src.Shard, TotalBytes: st.keys.Size()})
 	s, err := r.writeFile(ctx, st, file, src.Shard, src.Slots, m.CreatedAt, p)
 	if err != nil {
 		return s, fmt.Errorf("write shard %d to %s: %w", src.Shard, file.path, err)

@@ -55,6 +55,11 @@ func (r *Repo) createCut(ctx context.Context, c Cluster, o CreateOptions, m *Man
 		}
 	}
 	indexOwnerFirst(parts)
+	orders := make([]order, len(parts))
+	for i, part := range parts {
+		orders[i] = order{Source: part.Source, target: part.target}
+	}
+	p.expect(createSteps(r.workloads(ctx, p, orders...)))
 	var indexes keyspace.Indexes
 	return r.storeAll(ctx, m, o.TempDir, len(parts), p, func(i int, dir string) error {
 		part := parts[i].order(func(st *replay) {

@@ -15,7 +15,7 @@
 //	aside/promotion-<n>/             objects after the point at which another region was promoted
 //	aside/repair/                    versions of the data that a Repair did not keep
 //	aside/lost-<n>.json              their record (Lost, format 1), stored last
-//	snapshots/restore.<cluster>.*/   a point-in-time snapshot, while that new cluster is created from it
+//	snapshots/restore.<cluster>.*/   a point-in-time snapshot, while an earlier release creates that cluster from it
 //
 // Objects are written once, with If-None-Match: *, and never changed. Any snapshot of a shard plus the later
 // log is the live state, so the choice of snapshot affects only how fast a node starts. The exception is
@@ -94,6 +94,10 @@
 // An import builds a new shard's first snapshot from RDB and append-only files. That data stands for entry 1,
 // which is in no segment. If the snapshot is corrupt, nodes therefore miss that entry and stop, instead of
 // starting empty.
+//
+// The keys of RDB files and of another cluster are decoded one at a time, and spooled by shard with their digests
+// (merge.Division). A key that comes twice is found before anything is uploaded. Each shard's file is then written and
+// verified as by Create. Only the commands of append-only files need their data in memory.
 //
 // An import into several shards publishes all shards in one manifest before it creates them in etcd. No node
 // begins an empty log for a shard that has data in S3, so an interrupted import leaves no empty shard, and a

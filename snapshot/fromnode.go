@@ -97,6 +97,7 @@ func (r *Repo) createFromNode(ctx context.Context, o NodeOptions, m *Manifest) (
 			s.LogFrom = c.logFrom(s.Position.Seq)
 		}
 	}
+	p.expect(storeSteps(s.Shard, s.RDB.Size)[1:]) // the size was not known until the node had sent its data
 	if err := r.checkFile(ctx, file, &s, p); err != nil {
 		return state, err
 	}

@@ -19,10 +19,8 @@ import (
 	"github.com/redoubtdb/redoubt/internal/slot"
 	"github.com/redoubtdb/redoubt/internal/storage/leftout"
 	"github.com/redoubtdb/redoubt/internal/storage/level"
-	"github.com/redoubtdb/redoubt/internal/storage/spool"
 	"github.com/redoubtdb/redoubt/node/keyspace"
 	"github.com/redoubtdb/redoubt/snapshot/aof"
-	"github.com/redoubtdb/redoubt/snapshot/internal/merge"
 	"github.com/redoubtdb/redoubt/snapshot/rdb"
 	"github.com/redoubtdb/redoubt/wal"
 )
@@ -96,13 +94,14 @@ func (i *Imported) SealedOf(n int, now time.Time) etcdfence.Sealed {
 // Level is the one that the shard's nodes must read (etcdfence.Shard.BeginLevel).
 func (i *Imported) Level() int { return level.OfEngine(i.Manifest.Engine) }
 
-// Import makes the snapshot that a new shard begins with from Redis's files: loads them,
+// Import makes the snapshot that a new shard begins with from Redis's files: reads them,
 // writes and checks a file as Create does, and publishes it. The shard must be
 // initialised with Imported.Sealed next.
 //
 // With ImportOptions.Shards the snapshot has a file for each shard, and all are published at once.
-// Memory is needed for the largest source, which is a file or a set of append-only files, plus one shard.
-// An Origin needs only as much as Create.
+//
+// Keys pass through memory one at a time, and wait in temporary files, so an import needs no more memory than Create.
+// The exception is the data of append-only files, whose commands run in memory.
 //
 // The data stands for the log's first entry, which is in no segment. So nothing can
 // take the snapshot's place: were it damaged, nodes would miss entry 1 and stop, and
@@ -149,24 +148,20 @@ func (r *Repo) importFiles(ctx context.Context, o ImportOptions, in *Imported) (
 	if err != nil {
 		return err
 	}
+	p.expect(importSteps(inputs, targets))
 
-	dataOf := func(int) (*replay, error) { return inputs[0].read(in) }
-	if len(inputs) > 1 || len(targets) > 1 {
-		s := r.newSplitter(ctx, dir, len(targets), in, p)
-		defer s.common.Close()
-		for _, input := range inputs {
-			if err := s.add(ctx, input); err != nil {
-				return err
-			}
+	s := r.newSplitter(ctx, dir, len(targets), cmp.Or(o.Databases, keyspace.DefaultDatabases), in, p)
+	defer s.close()
+	for _, input := range inputs {
+		if err := s.add(input); err != nil {
+			return err
 		}
-		dataOf = func(n int) (*replay, error) { return s.shard(ctx, n) }
+	}
+	if err := s.finish(); err != nil {
+		return o.advise(err)
 	}
 	for n, target := range targets {
-		st, err := dataOf(n)
-		if err == nil {
-			err = r.storeImported(ctx, st, target, dir, in, p)
-		}
-		if err != nil {
+		if err := r.storeImported(ctx, s.shard(n), target, dir, in, p); err != nil {
 			return errors.Join(err, r.takeBack(ctx, in.Manifest))
 		}
 	}
@@ -210,16 +205,11 @@ func (r *Repo) importTargets(ctx context.Context, o ImportOptions) ([]Source, er
 // storeImported stores st as a shard's data after entry 1, and closes it.
 func (r *Repo) storeImported(ctx context.Context, st *replay, target Source, dir string, in *Imported, p *meter) error {
 	defer st.close()
-	now := r.now().UnixMilli()
-	expired, err := dropExpiredOnDisk(st, spoolsIn(ctx, dir), now)
-	if err != nil {
-		return err
-	}
-	in.Expired += expired + dropExpired(st.ks, now)
-	if st.ks.HasDeliveryState() { // no log says so for data from files
+	count := st.keys.Total()
+	if count.DeliveryStreams > 0 { // no log says so for data from files
 		st.level = max(st.level, level.StreamDelivery)
 	}
-	if st.ks.HasJSON() {
+	if count.Documents > 0 {
 		st.level = max(st.level, level.JSON)
 	}
 	history := st.ks.Digest().Plus(st.keys.Digest()).String()
@@ -245,17 +235,19 @@ func (r *Repo) storeImported(ctx context.Context, st *replay, target Source, dir
 // input is a part of the data that loads by itself, without ownership.
 type input struct {
 	name string // for messages
-	load func() (*replay, error)
+	effort
+	// load may hand keys to the sink while it reads. The others are in what it returns.
+	load func(aof.Sink) (*replay, error)
 }
 
 // read loads the input, without the state of work that its cluster was doing.
-func (i input) read(in *Imported) (*replay, error) {
-	st, err := i.load()
+func (i input) read(s *splitter) (*replay, error) {
+	st, err := i.load(s)
 	if err != nil {
 		return nil, err
 	}
 	if im := st.ks.Import(); im != nil && !im.IsExport() {
-		in.note("the data was captured during an import and may be incomplete; the new cluster does not resume that import")
+		s.in.note("the data was captured during an import and may be incomplete; the new cluster does not resume that import")
 	}
 	st.ks.SetImport(nil)
 	st.ks.SetRestore(nil) // its plan refers to another log
@@ -273,7 +265,8 @@ func (i *Imported) note(text string) {
 // importInputs lists what the new cluster begins with.
 func (r *Repo) importInputs(ctx context.Context, o ImportOptions, dir string, in *Imported, p *meter) ([]input, error) {
 	limits := r.o.Keyspace
-	limits.Databases, limits.Grows = o.Databases, false
+	// Only where keys are in the end counts, and the refusal can then say how many databases it takes.
+	limits.Databases, limits.Grows = o.Databases, true
 	if o.From != nil {
 		b := builder{withLimits(o.From.Repo, limits), dir, p}
 		if o.FromShards != nil {
@@ -285,14 +278,20 @@ func (r *Repo) importInputs(ctx context.Context, o ImportOptions, dir string, in
 	if err != nil {
 		return nil, err
 	}
-	limits.Grows = true // only where keys are in the end counts, and the refusal can say how many it takes
 	inputs := make([]input, len(sources))
 	for i, s := range sources {
-		inputs[i] = input{name: s.Files[0], load: func() (*replay, error) {
+		inputs[i] = input{name: s.Files[0], effort: effortOfFiles(s.Files, s.AppendOnly()), load: func(sink aof.Sink) (*replay, error) {
 			// Without a manifest, a file's commands may be meant for the keys of another file. Merge refuses them.
 			load := aof.LoadOptions{Merge: i > 0 && !s.Set, Table: table(), Server: new(aof.Server)}
-			if o.SkipUnsupported {
+			if !s.AppendOnly() {
+				load.Sink = sink
+			}
+			if o.SkipUnsupported && s.AppendOnly() {
 				load.LeftOut = new(leftout.List)
+			} else if o.SkipUnsupported {
+				skipped := spoolsIn(ctx, dir).New()
+				defer skipped.Close()
+				load.LeftOut = leftout.Bounded(skipped)
 			}
 			st := newReplay(limits)
 			if err := r.importSource(ctx, s, st.ks, load, in, p); err != nil {
@@ -309,7 +308,7 @@ func (r *Repo) importInputs(ctx context.Context, o ImportOptions, dir string, in
 			for _, line := range load.LeftOut.Lines() {
 				in.Notes = append(in.Notes, "left out "+line)
 			}
-			return st, cmp.Or(dropOwnership(st.ks), checkDatabases(st.ks, cmp.Or(o.Databases, keyspace.DefaultDatabases)))
+			return st, dropOwnership(st.ks)
 		}}
 	}
 	return inputs, nil
@@ -327,17 +326,6 @@ func (o ImportOptions) advise(err error) error {
 		return fmt.Errorf("%w. Use a newer redoubt, or import append-only files that were written with `aof-use-rdb-preamble no`", err)
 	}
 	return err
-}
-
-// checkDatabases refuses data that nodes with n databases could not load.
-func checkDatabases(ks *keyspace.Keyspace, n int) error {
-	for i := ks.NumDBs() - 1; i >= n; i-- {
-		if ks.DB(i).Len() > 0 {
-			return fmt.Errorf("%w: there are keys in database %d, but the cluster has databases 0 to %d: "+
-				"run the import and the nodes with --databases %d or more (under a control plane, the parameter `databases`)", rdb.ErrUnsupported, i, n-1, i+1)
-		}
-	}
-	return nil
 }
 
 // importSource loads the files of a source.
@@ -396,49 +384,6 @@ func (r *Repo) importFile(ctx context.Context, path string, ks *keyspace.Keyspac
 		}
 	}
 	return aof.Load(content, ks, o)
-}
-
-// dropExpired deletes the keys that are past their expiry, as Redis does when it
-// loads a file.
-func dropExpired(ks *keyspace.Keyspace, now int64) (dropped int) {
-	for i := range ks.NumDBs() {
-		db := ks.DB(i)
-		var due [][]byte
-		db.Each(func(key []byte, ref keyspace.Ref) bool {
-			if isExpired(ref, now) {
-				due = append(due, key)
-			}
-			return true
-		})
-		for _, key := range due {
-			db.Delete(key)
-		}
-		ks.Reclaim()
-		dropped += len(due)
-	}
-	return dropped
-}
-
-// dropExpiredOnDisk is dropExpired for st.keys.
-func dropExpiredOnDisk(st *replay, dir *spool.Dir, now int64) (dropped int, err error) {
-	all := st.keys
-	if c := all.Total(); c.Expires+c.ExpiringHashes == 0 {
-		return 0, nil
-	}
-	st.keys = merge.NewKeys(dir)
-	err = all.Consume(func(db int, ref keyspace.Ref) error {
-		if isExpired(ref, now) {
-			dropped++
-			return nil
-		}
-		return st.keys.Add(db, ref)
-	})
-	return dropped, err
-}
-
-func isExpired(ref keyspace.Ref, now int64) bool {
-	at := ref.LivesUntil()
-	return at != keyspace.NoExpire && at < now
 }
 
 // DataLeft names an object of the shard, or a snapshot that may have the shard, that object storage

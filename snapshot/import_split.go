@@ -2,159 +2,195 @@ package snapshot
 
 import (
 	"context"
+	"errors"
 	"fmt"
-	"io"
-	"os"
-	"path/filepath"
 	"slices"
 
-	"github.com/redoubtdb/redoubt/internal/crypto/keyring"
 	"github.com/redoubtdb/redoubt/internal/slot"
 	"github.com/redoubtdb/redoubt/internal/slot/migration"
 	"github.com/redoubtdb/redoubt/internal/storage/scriptset"
+	"github.com/redoubtdb/redoubt/internal/storage/spool"
 	"github.com/redoubtdb/redoubt/node/keyspace"
 	"github.com/redoubtdb/redoubt/snapshot/internal/merge"
 	"github.com/redoubtdb/redoubt/snapshot/rdb"
 )
 
-// splitter regroups the keys of an import's inputs by shard. It loads one input at a time and writes a temporary
-// file for each shard's keys in it. A shard's data is then the merge of its files.
+const (
+	// splitBuffers bounds the bytes that the shards' spools hold in memory together.
+	splitBuffers = 32 << 20
+	// leastSplitBlock is the smallest block of those spools, in bytes.
+	leastSplitBlock = 4 << 10
+)
+
+// splitter regroups the keys of an import's inputs by shard, on disk. It takes one key at a time.
+//
+// Call add for each input, then finish, then shard for each shard.
 type splitter struct {
-	dir    string
-	limits keyspace.Config
-	ranges []slot.Range // of each shard
+	limits    keyspace.Config
+	databases int          // that the new cluster has
+	ranges    []slot.Range // of each shard
+	now       int64        // keys that have expired by then are left out
+	in        *Imported
+	p         *meter
 
+	inputs     []string                    // their names; the last one is being read
 	unaccepted []*keyspace.IndexDefinition // of all inputs; see mergeIndexBuilds
-	in         *Imported
-	p          *meter
+	common     *keyspace.Keyspace          // what every shard gets; it has no keys
+	level      int                         // the highest of the inputs
 
-	common *keyspace.Keyspace // what every shard gets; it has no keys
-	level  int                // the highest of the inputs
-	files  [][]splitFile      // of each shard
-	keys   []*merge.Keys      // of each shard, from the inputs that have their keys on disk
+	spools *spool.Dir
+	keys   *merge.Division // a part for each shard, and a last one for expired keys
 }
 
-// splitFile holds the keys that one input has for one shard.
-type splitFile struct {
-	*scratch
-	size  int64
-	input string
-}
-
-func (r *Repo) newSplitter(ctx context.Context, dir string, shards int, in *Imported, p *meter) *splitter {
+func (r *Repo) newSplitter(ctx context.Context, dir string, shards, databases int, in *Imported, p *meter) *splitter {
 	limits := r.o.Keyspace
-	limits.Databases, limits.Grows = 0, true // the inputs check their databases
-	keys, spools := make([]*merge.Keys, shards), spoolsIn(ctx, dir)
-	for n := range keys {
-		keys[n] = merge.NewKeys(spools)
-	}
+	limits.Databases, limits.Grows = 0, true // add checks the databases
+	block := min(max(splitBuffers/shards, leastSplitBlock), spool.DefaultBlock)
+	spools := spool.NewDir(ctx, dir, block)
 	return &splitter{
-		dir: dir, limits: limits, ranges: slot.Split(shards), in: in, p: p,
-		common: keyspace.New(limits), files: make([][]splitFile, shards), keys: keys,
+		limits: limits, databases: databases, ranges: slot.Split(shards), now: r.now().UnixMilli(), in: in, p: p,
+		common: keyspace.New(limits), spools: spools, keys: merge.NewDivision(spools, shards+1),
 	}
 }
 
-// add divides an input among the shards. Errors: rdb.ErrDuplicate, ErrNotRestorable and those of the input.
-func (s *splitter) add(ctx context.Context, from input) error {
-	st, err := from.read(s.in)
+func (s *splitter) close() {
+	s.common.Close()
+	s.keys.Close()
+}
+
+// add divides an input among the shards. Errors: rdb.ErrDuplicate, rdb.ErrUnsupported and those of the input.
+func (s *splitter) add(from input) error {
+	s.inputs = append(s.inputs, from.name)
+	st, err := from.read(s)
 	if err != nil {
 		return err
 	}
 	defer st.close()
+	if err := s.addDefinitions(from.name, st); err != nil {
+		return err
+	}
+	if err := s.addKeys(st); err != nil {
+		return fmt.Errorf("%s: %w", from.name, err)
+	}
+	return s.checkDatabases()
+}
+
+// addDefinitions takes what belongs to no slot.
+func (s *splitter) addDefinitions(input string, st *replay) error {
 	s.level = max(s.level, st.level)
 	libraries, indexes := copyDefinitions(s.common, st.ks)
 	s.unaccepted = append(s.unaccepted, st.unaccepted...)
 	mergeIndexBuilds(s.common.Indexes(), s.unaccepted)
 	for _, name := range libraries {
 		if s.in.mixed { // the shards of one cluster differ while a new version is being loaded
-			return fmt.Errorf("%s: %w: the function library %s already exists with different code", from.name, rdb.ErrDuplicate, name)
+			return fmt.Errorf("%s: %w: the function library %s already exists with different code", input, rdb.ErrDuplicate, name)
 		}
-		s.in.note(fmt.Sprintf("%s has a different version of the function library %s, which was skipped", from.name, name))
+		s.in.note(fmt.Sprintf("%s has a different version of the function library %s, which was skipped", input, name))
 	}
 	for _, name := range indexes {
-		s.in.note(fmt.Sprintf("%s has a different definition of the index %q, which was skipped", from.name, name))
+		s.in.note(fmt.Sprintf("%s has a different definition of the index %q, which was skipped", input, name))
 	}
-	st.ks.Libraries().Clear()
-	*st.ks.Indexes() = keyspace.Indexes{}
-	st.ks.Scripts().Clear()
+	return nil
+}
 
-	if err := s.distribute(st.keys); err != nil {
-		return fmt.Errorf("%s: %w", from.name, err)
+// addKeys takes the keys that an input has not handed over while it was read: those in memory, and those on disk.
+func (s *splitter) addKeys(st *replay) (err error) {
+	inMemory := st.ks.Len()
+	s.p.phase(Progress{Phase: PhaseSplit, TotalBytes: st.keys.Size(), TotalEntries: uint64(inMemory)})
+	for i := 0; i < st.ks.NumDBs() && err == nil; i++ {
+		st.ks.DB(i).Each(func(_ []byte, ref keyspace.Ref) bool {
+			s.p.entry()
+			err = s.Add(i, ref)
+			return err == nil
+		})
 	}
+	if err != nil {
+		return err
+	}
+	st.keys.Watch(s.p.bytes)
+	return st.keys.Consume(s.Add) // which compares the digest of all keys, expired ones included
+}
+
+// Add implements aof.Sink.
+func (s *splitter) Add(db int, ref keyspace.Ref) error {
+	part := len(s.ranges)
+	if !isExpired(ref, s.now) {
+		part = s.shardOf(ref.Key())
+	}
+	return s.keys.Add(part, len(s.inputs)-1, db, ref)
+}
+
+func (s *splitter) shardOf(key []byte) int {
 	if len(s.ranges) == 1 {
-		return s.write(ctx, 0, from.name, st.ks)
+		return 0
 	}
-	var copied keyspace.Digest
-	for n, slots := range s.ranges {
-		part := keyspace.New(s.limits)
-		copySlots(part, st.ks, slots)
-		copied = copied.Plus(part.Digest())
-		err := s.write(ctx, n, from.name, part)
-		part.Close()
-		if err != nil {
+	shard, _ := slices.BinarySearchFunc(s.ranges, slot.Of(key), func(r slot.Range, n int) int { return r.Last - n })
+	return shard
+}
+
+// GiveBack implements aof.Sink. Only the first input may have commands, so all keys are its own. They include the
+// expired ones, which a command may yet persist.
+func (s *splitter) GiveBack(ks *keyspace.Keyspace) error {
+	want := ks.Digest()
+	for n := range len(s.ranges) + 1 {
+		part := s.keys.Part(n)
+		want = want.Plus(part.Digest())
+		if err := part.Load(ks); err != nil {
 			return err
 		}
 	}
-	if copied != st.ks.Digest() {
-		return fmt.Errorf("%w: the keys of %s changed when they were divided among the shards", ErrNotRestorable, from.name)
+	if ks.Digest() != want {
+		return fmt.Errorf("%w: its keys changed in a temporary file", ErrNotRestorable)
 	}
+	s.keys.Close()
+	s.keys = merge.NewDivision(s.spools, len(s.ranges)+1)
 	return nil
 }
 
-// distribute moves keys on disk to their shards.
-func (s *splitter) distribute(keys *merge.Keys) error {
-	return keys.Consume(func(db int, ref keyspace.Ref) error {
-		shard, _ := slices.BinarySearchFunc(s.ranges, slot.Of(ref.Key()), func(r slot.Range, n int) int { return r.Last - n })
-		return s.keys[shard].Add(db, ref)
-	})
-}
-
-// write stores ks as one of a shard's temporary files.
-func (s *splitter) write(ctx context.Context, shard int, input string, ks *keyspace.Keyspace) error {
-	if ks.Len() == 0 {
+// checkDatabases refuses data that the new cluster's nodes could not load.
+func (s *splitter) checkDatabases() error {
+	needed := 0
+	for n := range len(s.ranges) + 1 {
+		needed = max(needed, len(s.keys.Part(n).Databases))
+	}
+	if needed <= s.databases {
 		return nil
 	}
-	s.p.phase(Progress{Phase: PhaseWrite, Shard: shard})
-	file := &scratch{path: filepath.Join(s.dir, fmt.Sprintf("%04d-%d.rdb", shard, len(s.files[shard]))), key: keyring.Ephemeral()}
-	content, err := file.write(func(w io.Writer) error {
-		_, err := rdb.Save(watched{ctx: ctx, w: w, p: s.p}, ks, rdb.SaveOptions{})
-		return err
-	})
-	if err != nil {
-		return fmt.Errorf("write shard %d to %s: %w", shard, file.path, err)
-	}
-	s.files[shard] = append(s.files[shard], splitFile{file, content.Size, input})
-	return nil
+	return fmt.Errorf("%w: there are keys in database %d, but the cluster has databases 0 to %d: "+
+		"run the import and the nodes with --databases %d or more (under a control plane, the parameter `databases`)", rdb.ErrUnsupported, needed-1, s.databases-1, needed)
 }
 
-// shard loads a shard's data and deletes its temporary files. Error: rdb.ErrDuplicate.
-func (s *splitter) shard(ctx context.Context, n int) (*replay, error) {
-	st := newReplay(s.limits)
-	st.level, st.keys = s.level, s.keys[n]
-	for _, file := range s.files[n] {
-		s.p.phase(Progress{Phase: PhaseImport, Shard: n, TotalBytes: file.size})
-		if err := file.mergeInto(ctx, st.ks, s.p); err != nil {
-			st.close()
-			return nil, fmt.Errorf("%s: %w", file.input, err)
-		}
+// finish drops the expired keys, and refuses a key that came twice. Errors: rdb.ErrDuplicate, rdb.ErrCorrupt.
+func (s *splitter) finish() error {
+	expired := s.keys.Part(len(s.ranges))
+	s.in.Expired = expired.Total().Keys
+	expired.Close()
+
+	err := s.keys.CheckUnique()
+	twice, ok := errors.AsType[*merge.DuplicateError](err)
+	switch {
+	case !ok:
+		return err
+	case twice.First == twice.Second:
+		return fmt.Errorf("%s: %w: the key is in the file twice (%w)", s.inputs[twice.First], rdb.ErrCorrupt, twice)
 	}
+	return fmt.Errorf("%s: %w: the key already exists in %s (%w)", s.inputs[twice.Second], rdb.ErrDuplicate, s.inputs[twice.First], twice)
+}
+
+// shard returns a shard's data, which the caller closes.
+func (s *splitter) shard(n int) *replay {
+	st := newReplay(s.limits)
+	st.level, st.keys = s.level, s.keys.Part(n)
 	copyDefinitions(st.ks, s.common)
 	if len(s.ranges) > 1 {
 		st.ks.SetOwnership(importedOwnership(n, s.ranges))
 	}
-	return st, nil
+	return st
 }
 
-func (f splitFile) mergeInto(ctx context.Context, ks *keyspace.Keyspace, p *meter) error {
-	file, err := os.Open(f.path)
-	if err != nil {
-		return err
-	}
-	defer file.Close() // only read from
-	if _, err := rdb.Load(watched{ctx: ctx, r: f.content(file), p: p}, ks, rdb.LoadOptions{Size: f.size, Merge: true}); err != nil {
-		return err
-	}
-	return os.Remove(f.path)
+func isExpired(ref keyspace.Ref, now int64) bool {
+	at := ref.LivesUntil()
+	return at != keyspace.NoExpire && at < now
 }
 
 // importedOwnership is the state that a shard begins with. All shards have the epoch base ImportEpoch, and
@@ -168,24 +204,6 @@ func importedOwnership(shard int, ranges []slot.Range) *migration.State {
 		}
 	}
 	return st
-}
-
-// copySlots copies the keys of a range of slots, in all databases, to a keyspace that grows.
-func copySlots(to, from *keyspace.Keyspace, slots slot.Range) {
-	const batch = 1024
-	for i := range from.NumDBs() {
-		db := from.DB(i)
-		if db.Len() == 0 || !to.Has(i) {
-			continue
-		}
-		copyKey := func(key []byte, _ keyspace.Ref) { db.CopyTo(to.DB(i), key, key) }
-		for n := slots.First; n <= slots.Last; n++ {
-			for cursor := db.ScanSlot(n, 0, batch, copyKey); cursor != 0; {
-				cursor = db.ScanSlot(n, cursor, batch, copyKey)
-			}
-			to.Reclaim()
-		}
-	}
 }
 
 // copyDefinitions copies what belongs to no slot. It keeps the libraries and indexes that to has already, and

@@ -130,6 +130,7 @@ func TestImportRefuses(t *testing.T) {
 		}
 	}
 	w.repo.save = func(out io.Writer, _ *keyspace.Keyspace, o rdb.SaveOptions) (int64, error) {
+		o.Sections = nil
 		return rdb.Save(out, keyspace.New(keyspace.Config{}), o)
 	}
 	if _, err := w.importFiles(good); !errors.Is(err, ErrNotRestorable) {

@@ -305,7 +305,7 @@ func TestVerifyReplayFindsWrongData(t *testing.T) {
 	}
 	s, err := w.repo.writeFile(w.ctx, st, file, 0, "0-16383", m.CreatedAt, nil)
 	if err == nil {
-		err = w.repo.upload(w.ctx, file, m.Name, &s)
+		err = w.repo.upload(w.ctx, file, m.Name, &s, nil)
 	}
 	m.Shards = []Shard{s}
 	if err == nil {

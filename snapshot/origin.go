@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/internal/base/moment"
+	"github.com/redoubtdb/redoubt/snapshot/aof"
 )
 
 // Origin is another cluster, whose shard a new one of the same number begins with. It is only read.
@@ -20,31 +21,8 @@ type Origin struct {
 	UpTo     uint64
 }
 
-// load builds the data, and notes in in what it is.
-func (o *Origin) load(ctx context.Context, shard int, b builder, in *Imported) (st *replay, err error) {
-	// Plain snapshots of an encrypted log take no key, and the copy's log would be plain by an oversight.
-	if err := o.Repo.CheckKeys(ctx, shard); err != nil {
-		return nil, err
-	}
-	if o.Snapshot != "" {
-		st, err = o.loadSnapshot(ctx, shard, b)
-	} else {
-		st, err = o.loadLog(ctx, shard, b, in)
-	}
-	if err == nil {
-		err = dropOwnership(st.ks)
-	}
-	if err == nil && st.pos.Seq > 0 {
-		in.Notes = append(in.Notes, fmt.Sprintf("this is the data after entry %d, with timestamp %s", st.pos.Seq, moment.Format(entryTime(st.entryTime))))
-	}
-	return st, err
-}
-
-func (o *Origin) loadSnapshot(ctx context.Context, shard int, b builder) (*replay, error) {
-	m, err := o.Repo.Show(ctx, o.Snapshot)
-	if err != nil {
-		return nil, err
-	}
+// snapshotInput is one shard's file in a snapshot.
+func (o *Origin) snapshotInput(ctx context.Context, m *Manifest, shard int, b builder, in *Imported) ([]input, error) {
 	if err := m.RefusePartial(); err != nil {
 		return nil, err
 	}
@@ -52,10 +30,11 @@ func (o *Origin) loadSnapshot(ctx context.Context, shard int, b builder) (*repla
 	if err != nil {
 		return nil, err
 	}
-	return b.loadSnapshot(ctx, candidate{m, part})
+	return o.inputOf(effortOfSnapshot(part), in, func() (*replay, error) { return b.loadSnapshot(ctx, candidate{m, part}) }), nil
 }
 
-func (o *Origin) loadLog(ctx context.Context, shard int, b builder, in *Imported) (*replay, error) {
+// logInput is one shard's data at the origin's point in its log.
+func (o *Origin) logInput(ctx context.Context, shard int, b builder, in *Imported) ([]input, error) {
 	if o.Head == nil {
 		return nil, errors.New("neither a snapshot nor a log was specified")
 	}
@@ -67,5 +46,36 @@ func (o *Origin) loadLog(ctx context.Context, shard int, b builder, in *Imported
 	if t.note != "" {
 		in.Notes = append(in.Notes, t.note)
 	}
-	return b.load(ctx, order{Source: src, target: t})
+	wanted := order{Source: src, target: t}
+	work := b.repo.workloads(ctx, b.meter, wanted)[0]
+	return o.inputOf(work.ofOrigin(), in, func() (*replay, error) { return b.loadSeed(ctx, wanted) }), nil
+}
+
+// loadSeed is load of the data that a new cluster begins with. Errors: those of load, and ErrSuperseded.
+func (b builder) loadSeed(ctx context.Context, o order) (*replay, error) {
+	o.onDisk = true // the keys go to disk next, so loading them into memory would not get around a full one
+	st, err := b.load(ctx, o)
+	if err != nil {
+		return nil, err
+	}
+	if err := b.repo.checkNotSuperseded(ctx, o.Shard, st.base, o.target.upTo); err != nil {
+		st.close()
+		return nil, err
+	}
+	return st, nil
+}
+
+// inputOf makes the only input of a shard that has all slots, and notes in in what its data is.
+func (o *Origin) inputOf(e effort, in *Imported, build func() (*replay, error)) []input {
+	load := func(aof.Sink) (*replay, error) {
+		st, err := build()
+		if err == nil {
+			err = dropOwnership(st.ks)
+		}
+		if err == nil && st.pos.Seq > 0 {
+			in.Notes = append(in.Notes, fmt.Sprintf("this is the data after entry %d, with timestamp %s", st.pos.Seq, moment.Format(entryTime(st.entryTime))))
+		}
+		return st, err
+	}
+	return []input{{name: "cluster " + o.Repo.cluster, effort: e, load: load}}
 }

@@ -1,6 +1,7 @@
 package snapshot
 
 import (
+	"cmp"
 	"sync"
 	"time"
 )
@@ -16,12 +17,32 @@ const (
 	PhaseFetch    Phase = "fetch"     // reading a node's data, in its place
 	PhaseReplay   Phase = "replay"    // applying the log
 	PhaseMerge    Phase = "merge"     // replaying the keys that the log has changed; Entries counts passes
+	PhaseSplit    Phase = "split"     // dividing the keys among a new cluster's shards
 	PhaseWrite    Phase = "write"     // writing the file
 	PhaseCheck    Phase = "check"     // loading the file back and comparing
 	PhaseUpload   Phase = "upload"    // storing it
 	PhaseReadBack Phase = "read-back" // reading what was stored
 	PhaseDelete   Phase = "delete"    // clean-up
 )
+
+// activities say what each phase does.
+var activities = map[Phase]string{
+	PhaseSearch:   "searching for the point in time",
+	PhaseBase:     "loading the base snapshot",
+	PhaseImport:   "reading an RDB file",
+	PhaseFetch:    "reading the node's data",
+	PhaseReplay:   "replaying the log",
+	PhaseMerge:    "merging the changed keys",
+	PhaseSplit:    "dividing the keys among the shards",
+	PhaseWrite:    "writing the file",
+	PhaseCheck:    "verifying the file",
+	PhaseUpload:   "uploading",
+	PhaseReadBack: "verifying the upload",
+	PhaseDelete:   "deleting",
+}
+
+// Activity says what the phase does, for people.
+func (p Phase) Activity() string { return cmp.Or(activities[p], string(p)) }
 
 // Progress is how far long work has come. Counts are those of the phase; a total
 // of 0 is not known.
@@ -32,6 +53,8 @@ type Progress struct {
 	TotalBytes   int64
 	Entries      uint64
 	TotalEntries uint64
+	// Share estimates how much of the whole job is done, from 0 to 1. It never decreases, and stays 0 if it is not known.
+	Share float64
 }
 
 // progressEvery is how often progress is reported within a phase.
@@ -43,6 +66,7 @@ type meter struct {
 	mu     sync.Mutex
 	report func(Progress)
 	at     Progress
+	plan   plan
 	last   time.Time
 }
 
@@ -53,17 +77,34 @@ func newMeter(report func(Progress)) *meter {
 	return &meter{report: report}
 }
 
+// expect announces the rest of the job, so that reports have a Share.
+func (m *meter) expect(steps []step) {
+	if m == nil {
+		return
+	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.plan = newPlan(steps)
+}
+
 // phase begins a phase; reports it and the end of the one before.
 func (m *meter) phase(p Progress) {
 	m.change(true, func(at *Progress) {
 		if at.Phase != "" {
 			m.report(*at)
 		}
+		m.plan.enter(p.Phase, p.Shard)
+		p.Share = at.Share
 		*at = p
 	})
 }
 
 func (m *meter) bytes(n int64) { m.change(false, func(at *Progress) { at.Bytes += n }) }
+
+// reached is bytes for a file whose parts are read side by side, and more than once.
+func (m *meter) reached(offset int64) {
+	m.change(false, func(at *Progress) { at.Bytes = max(at.Bytes, offset) })
+}
 
 func (m *meter) entry() { m.change(false, func(at *Progress) { at.Entries++ }) }
 
@@ -82,6 +123,7 @@ func (m *meter) change(now bool, fn func(*Progress)) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	fn(&m.at)
+	m.at.Share = max(m.at.Share, m.plan.share(m.at))
 	if now || time.Since(m.last) >= progressEvery {
 		m.last = time.Now()
 		m.report(m.at)

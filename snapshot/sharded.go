@@ -9,6 +9,7 @@ import (
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/slot"
 	"github.com/redoubtdb/redoubt/node/keyspace"
+	"github.com/redoubtdb/redoubt/snapshot/aof"
 )
 
 // describeSlots sets the slots that the data says it owns, or else those that the caller has named.
@@ -56,21 +57,27 @@ func partial(shard int) error {
 
 // inputs lists the origin's data: every file of a snapshot of all shards, or else the data of one shard.
 func (o *Origin) inputs(ctx context.Context, shard int, b builder, in *Imported) ([]input, error) {
-	one := []input{{name: "cluster " + o.Repo.cluster, load: func() (*replay, error) { return o.load(ctx, shard, b, in) }}}
+	// Plain snapshots of an encrypted log take no key, and the copy's log would be plain by an oversight.
+	if err := o.Repo.CheckKeys(ctx, shard); err != nil {
+		return nil, err
+	}
 	if o.Snapshot == "" {
-		return one, nil
+		return o.logInput(ctx, shard, b, in)
 	}
 	m, err := o.Repo.Show(ctx, o.Snapshot)
-	if err != nil || !m.hasAllShards() {
-		return one, err
+	if err != nil {
+		return nil, err
+	}
+	if !m.hasAllShards() {
+		return o.snapshotInput(ctx, m, shard, b, in)
 	}
 	inputs := make([]input, len(m.Shards))
 	for i := range m.Shards {
 		part := &m.Shards[i]
-		if err := o.Repo.CheckKeys(ctx, part.Shard); err != nil { // as in load
+		if err := o.Repo.CheckKeys(ctx, part.Shard); err != nil { // as above
 			return nil, err
 		}
-		inputs[i] = input{name: fmt.Sprintf("shard %d", part.Shard), load: func() (*replay, error) {
+		inputs[i] = input{name: fmt.Sprintf("shard %d", part.Shard), effort: effortOfSnapshot(part), load: func(aof.Sink) (*replay, error) {
 			st, err := b.loadSnapshot(ctx, candidate{m, part})
 			if err != nil {
 				return nil, err
@@ -92,16 +99,21 @@ func (o *Origin) cutInputs(ctx context.Context, c Cluster, b builder, in *Import
 	if err != nil {
 		return nil, err
 	}
+	orders := make([]order, len(parts))
+	for i, part := range parts {
+		orders[i] = part.order(func(st *replay) { dropIndexCopies(st, part.Slots) })
+	}
+	loads := b.repo.workloads(ctx, b.meter, orders...)
 	inputs := make([]input, len(parts))
 	for i, part := range parts {
-		if err := b.repo.CheckKeys(ctx, part.Shard); err != nil { // as in load
+		if err := b.repo.CheckKeys(ctx, part.Shard); err != nil { // as in inputs
 			return nil, err
 		}
 		if part.target.note != "" {
 			in.note(fmt.Sprintf("the timestamps of shard %d go backwards across that time; its log was read up to entry %d so that no write is missing", part.Shard, part.target.upTo))
 		}
-		inputs[i] = input{name: fmt.Sprintf("shard %d", part.Shard), load: func() (*replay, error) {
-			st, err := b.load(ctx, part.order(func(st *replay) { dropIndexCopies(st, part.Slots) }))
+		inputs[i] = input{name: fmt.Sprintf("shard %d", part.Shard), effort: loads[i].ofOrigin(), load: func(aof.Sink) (*replay, error) {
+			st, err := b.loadSeed(ctx, orders[i])
 			if err != nil {
 				return nil, part.explain(err)
 			}

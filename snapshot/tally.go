@@ -45,6 +45,8 @@ func (r Reader) Tally(ctx context.Context, o TallyOptions) (at wal.Position, fro
 		if from = ""; base != nil {
 			c, from = &base.candidate, base.manifest.Name
 		}
+		work := b.repo.workload(ctx, r.Source.Shard, c, o.UpTo)
+		b.meter.expect(append(work.buildSteps(), work.checkStep()))
 		st, err := b.buildFrom(ctx, c, order{Source: r.Source, target: target{upTo: o.UpTo}}, tally)
 		if err == nil {
 			at = st.pos

@@ -51,6 +51,7 @@ func (r *Repo) Verify(ctx context.Context, name string, o VerifyOptions) ([]Veri
 		return nil, err
 	}
 	p := newMeter(o.Progress)
+	p.expect(verifySteps(m, o.Replay))
 	var done []Verified
 	for i := range m.Shards {
 		c := candidate{m, &m.Shards[i]}

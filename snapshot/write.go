@@ -46,6 +46,18 @@ func (w watched) Read(b []byte) (int, error) {
 	return n, err
 }
 
+// watchedAt reports how far a file has been read.
+type watchedAt struct {
+	r io.ReaderAt
+	p *meter
+}
+
+func (w watchedAt) ReadAt(b []byte, offset int64) (int, error) {
+	n, err := w.r.ReadAt(b, offset)
+	w.p.reached(offset + int64(n))
+	return n, err
+}
+
 // engineOf is the engine version that data needs which was made from a log of a level. Up to level.Regions,
 // that depends on what the data holds now. Earlier versions skip shard state, which they never had, but they must
 // not ignore a shard's ownership.
@@ -85,10 +97,16 @@ func (r *Repo) writeFile(ctx context.Context, st *replay, file *scratch, shard i
 	s.describeSlots(st.ks, slots)
 	s.countWith(st.ks, &st.keys.Summary)
 	o := s.saveOptions(created)
+	written := p
+	if st.keys.Size() > 0 {
+		// The size of the records is known, and that of the file is not.
+		st.keys.Watch(p.bytes)
+		written = nil
+	}
 	o.Sections = st.keys.Drain()
 	var err error
 	s.RDB, err = file.write(func(w io.Writer) error {
-		_, err := r.save(watched{ctx: ctx, w: w, p: p}, st.ks, o)
+		_, err := r.save(watched{ctx: ctx, w: w, p: written}, st.ks, o)
 		return err
 	})
 	st.close()
@@ -101,12 +119,12 @@ func (r *Repo) storeFile(ctx context.Context, s Shard, file *scratch, m *Manifes
 		return err
 	}
 	p.phase(Progress{Phase: PhaseUpload, Shard: s.Shard, TotalBytes: s.RDB.Size})
-	if err := r.upload(ctx, file, m.Name, &s); err != nil {
+	if err := r.upload(ctx, file, m.Name, &s, p); err != nil {
 		return fmt.Errorf("upload shard %d: %w", s.Shard, err)
 	}
 	m.Shards = append(m.Shards, s)
 	m.Engine = max(m.Engine, s.Engine)
-	p.bytes(s.RDB.Size)
+	p.reached(s.RDB.Size)
 	p.phase(Progress{Phase: PhaseReadBack, Shard: s.Shard, TotalBytes: s.RDB.Size})
 	if err := r.readBack(ctx, &s, p); err != nil {
 		return err
@@ -137,7 +155,7 @@ func (r *Repo) checkFile(ctx context.Context, file *scratch, s *Shard, p *meter)
 }
 
 // upload stores a checked file under its key. Error: ErrNameTaken.
-func (r *Repo) upload(ctx context.Context, file *scratch, name string, s *Shard) error {
+func (r *Repo) upload(ctx context.Context, file *scratch, name string, s *Shard, p *meter) error {
 	f, err := os.Open(file.path)
 	if err != nil {
 		return err
@@ -153,7 +171,7 @@ func (r *Repo) upload(ctx context.Context, file *scratch, name string, s *Shard)
 		about["format"] += ", encrypted"
 		delete(about, "digest")
 	}
-	err = r.store.PutFile(ctx, s.RDB.Key, file.object(f), s.RDB.Size, s3segments.PutOptions{IfNoneMatch: true, Metadata: about})
+	err = r.store.PutFile(ctx, s.RDB.Key, watchedAt{file.object(f), p}, s.RDB.Size, s3segments.PutOptions{IfNoneMatch: true, Metadata: about})
 	if errors.Is(err, s3segments.ErrExists) {
 		return fmt.Errorf("%w: %w", unfinished(name), err)
 	}

@@ -24,6 +24,9 @@ type Source struct {
 	requests bool // it has more than an RDB file: to be loaded first
 }
 
+// AppendOnly reports whether the source is known to be more than an RDB file. If not, commands may still follow that.
+func (s Source) AppendOnly() bool { return s.requests }
+
 // Find says what paths stand for: RDB files, append-only files, and sets of them, which are
 // named by their directory, their manifest, all their files, or the redis-server's folder they
 // are in. What has to be loaded first comes first.

@@ -34,6 +34,18 @@ type LoadOptions struct {
 	LeftOut *leftout.List
 	// Server is shared by the files of a Source too. If it is nil, search indexes are left to LeftOut.
 	Server *Server
+	// Sink, unless nil, takes the keys of an RDB file in place of the keyspace. It must find duplicates itself.
+	// Only with a Sink may LeftOut be leftout.Bounded.
+	Sink Sink
+}
+
+// Sink keeps the keys of an RDB file out of memory.
+type Sink interface {
+	// Add takes a key, whose Ref is valid only during the call.
+	Add(db int, ref keyspace.Ref) error
+	// GiveBack moves all keys to the keyspace. The file has turned out to be the preamble of an append-only file,
+	// whose commands need them. It is not called with LoadOptions.Merge.
+	GiveBack(*keyspace.Keyspace) error
 }
 
 // Info tells what a file was.
@@ -80,6 +92,12 @@ func Load(r io.Reader, ks *keyspace.Keyspace, o LoadOptions) (*Info, error) {
 		case o.Merge:
 			return nil, fmt.Errorf("%w: the file contains commands, which could change data from the preceding files; import it alone, or only together with RDB files", ErrUnsupported)
 		}
+		if o.Sink != nil {
+			if err := errors.Join(o.Sink.GiveBack(ks), o.LeftOut.Recall()); err != nil {
+				return nil, err
+			}
+			o.Sink = nil
+		}
 		if err := p.run(args); err != nil {
 			return nil, fmt.Errorf("%w (the command ends at offset %d)", err, q.offset)
 		}
@@ -108,7 +126,11 @@ func begin(r io.Reader, ks *keyspace.Keyspace, o LoadOptions, info *Info) (*requ
 	if info.Blank = len(head) == 0; !rdb.HasMagic(head) {
 		return newRequests(in, 0), nil
 	}
-	first, rest, offset, err := rdb.LoadPreamble(in, ks, rdb.LoadOptions{Size: o.Size, Merge: o.Merge, Skip: o.LeftOut.Add, Module: o.Server.readModule})
+	preamble := rdb.LoadOptions{Size: o.Size, Merge: o.Merge, Skip: o.LeftOut.Add, Module: o.Server.readModule}
+	if o.Sink != nil {
+		preamble.Divert = o.Sink.Add
+	}
+	first, rest, offset, err := rdb.LoadPreamble(in, ks, preamble)
 	if err != nil {
 		return nil, err
 	}

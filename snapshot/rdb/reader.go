@@ -82,6 +82,9 @@ type LoadOptions struct {
 	// Each is called after each key, which it may take from the keyspace again. The file is
 	// read by one goroutine then. May be nil.
 	Each func()
+	// Divert is given each key in place of the keyspace, and must not keep it. The file is read by one goroutine
+	// then, one value at a time, so a key that is there twice goes unnoticed. May be nil.
+	Divert func(db int, ref keyspace.Ref) error
 	// Skip is told of what Redoubt has no equivalent for, which is left out then; an error of
 	// it ends the reading. If it is nil, the first such thing is an *UnsupportedError.
 	Skip func(Skipped) error
@@ -156,7 +159,9 @@ func decoderOf(in *input, ks *keyspace.Keyspace, o LoadOptions) *decoder {
 		expire:    keyspace.NoExpire,
 		maxString: uint64(o.MaxString),
 		merge:     o.Merge,
-		alone:     o.Each != nil,
+		alone:     o.Each != nil || o.Divert != nil,
+		partial:   o.Divert != nil,
+		divert:    o.Divert,
 		each:      o.Each,
 		skip:      o.Skip,
 		module:    o.Module,
@@ -274,6 +279,7 @@ type decoder struct {
 	interruptions int
 	templates     map[uint64]hashTemplate
 	module        func(*ModuleData) (bool, error) // LoadOptions.Module
+	divert        func(int, keyspace.Ref) error   // LoadOptions.Divert
 }
 
 func (d *decoder) header() error {
@@ -491,7 +497,7 @@ func (d *decoder) keyAndValue(typ byte) error {
 	case errors.Is(err, errLeftOut):
 	case errors.Is(err, errEmpty):
 		d.info.EmptyKeys++
-		if d.scan == nil {
+		if d.scan == nil && d.divert == nil {
 			d.out.AddAbsent(d.key)
 		}
 	case err != nil:
@@ -503,6 +509,11 @@ func (d *decoder) keyAndValue(typ byte) error {
 		if err := d.handOver(); err != nil {
 			return err
 		}
+	case d.divert != nil:
+		if err := d.divert(d.number, d.out.Last()); err != nil {
+			return err
+		}
+		d.out.Clear()
 	case d.used == opIdle:
 		d.ks.SetIdleSeconds(d.out.Last(), d.idle)
 	case d.used == opFreq:
@@ -571,6 +582,9 @@ func (d *decoder) put(obj keyspace.Object) error {
 	d.out.AddObject(d.key, obj, d.expire)
 	return nil
 }
+
+// QuoteKey shows a key as the errors of this package do.
+func QuoteKey(key []byte) string { return quote(key) }
 
 // quote shows a key in an error, shortened.
 func quote(key []byte) string {

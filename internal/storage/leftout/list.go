@@ -1,7 +1,7 @@
 // Package leftout keeps account of what an import leaves out because Redoubt has no equivalent,
 // and adapts the requests that follow, so that all other keys end up as they are at the source.
 //
-// It holds the name of every such key.
+// It holds the name of every such key, unless it is Bounded.
 package leftout
 
 import (
@@ -21,13 +21,18 @@ type List struct {
 	mu    sync.Mutex
 	kinds map[string]*kind // by rdb.Skipped.What
 	// absent are the keys that the source has and the target has not, by database.
-	absent map[int]map[string]value
+	absent   map[int]map[string]value
+	overflow *overflow // nil: all keys are held
 }
 
 type kind struct {
 	requests int
 	keyless  bool           // some of it belongs to no key
 	partly   map[place]bool // keys that came without it, by their names of then
+
+	// Counts of keys, in a Bounded List.
+	held                      map[bool]int // by rdb.Skipped.Kept
+	storedWhole, storedPartly int
 }
 
 type place struct {
@@ -48,6 +53,9 @@ func (l *List) Add(s rdb.Skipped) error {
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	if l.overflow != nil {
+		return l.addBounded(s)
+	}
 	l.add(s)
 	return nil
 }
@@ -58,7 +66,7 @@ func (l *List) add(s rdb.Skipped) *kind {
 	}
 	k := l.kinds[s.What]
 	if k == nil {
-		k = &kind{partly: map[place]bool{}}
+		k = &kind{partly: map[place]bool{}, held: map[bool]int{}}
 		l.kinds[s.What] = k
 	}
 	switch _, known := l.absent[s.DB][string(s.Key)]; {
@@ -144,9 +152,9 @@ func (k *kind) line(what string, whole []place) string {
 	var parts []string
 	switch {
 	case len(whole) > 0:
-		parts = append(parts, listed(whole))
+		parts = append(parts, listed(whole, k.storedWhole))
 	case len(k.partly) > 0:
-		parts = append(parts, "partially imported: "+listed(slices.Collect(maps.Keys(k.partly))))
+		parts = append(parts, "partially imported: "+listed(slices.Collect(maps.Keys(k.partly)), k.storedPartly))
 	case !k.keyless:
 		parts = append(parts, "only keys that were deleted or replaced later")
 	}
@@ -159,7 +167,8 @@ func (k *kind) line(what string, whole []place) string {
 	return what + ": " + strings.Join(parts, ", ")
 }
 
-func listed(keys []place) string {
+// listed names some of the keys, and counts them with a number of others.
+func listed(keys []place, others int) string {
 	slices.SortFunc(keys, func(a, b place) int { return cmp.Or(cmp.Compare(a.db, b.db), cmp.Compare(a.key, b.key)) })
 	var names []string
 	for _, p := range keys[:min(len(keys), named)] {
@@ -169,10 +178,11 @@ func listed(keys []place) string {
 		}
 		names = append(names, name)
 	}
-	if len(keys) > named {
-		names = append(names, fmt.Sprintf("and %d more", len(keys)-named))
+	total := len(keys) + others
+	if total > len(names) {
+		names = append(names, fmt.Sprintf("and %d more", total-len(names)))
 	}
-	return fmt.Sprintf("%s (%s)", counted(len(keys), "key"), strings.Join(names, ", "))
+	return fmt.Sprintf("%s (%s)", counted(total, "key"), strings.Join(names, ", "))
 }
 
 func counted(n int, noun string) string {

@@ -2,7 +2,6 @@ package merge
 
 import (
 	"encoding/binary"
-	"fmt"
 	"hash/maphash"
 	"math/bits"
 	"slices"
@@ -40,6 +39,16 @@ func Inspect(file *rdb.Reader, keys int, dir *spool.Dir, b *Bound) (*Summary, er
 
 const fingerprintSize = 16
 
+type fingerprint [fingerprintSize]byte
+
+// repeatedError is a fingerprint that was added twice.
+type repeatedError fingerprint
+
+func (repeatedError) Unwrap() error { return rdb.ErrCorrupt }
+func (repeatedError) Error() string {
+	return rdb.ErrCorrupt.Error() + ": a key or one of its members is in the file twice"
+}
+
 // fingerprints finds duplicate keys by 128-bit hashes. The seeds are random, so clients cannot cause a collision.
 type fingerprints struct {
 	seeds [2]maphash.Seed
@@ -58,13 +67,19 @@ func newFingerprints(keys int, dir *spool.Dir) *fingerprints {
 	return f
 }
 
+func (f *fingerprints) of(db int, key []byte) (sum fingerprint) {
+	binary.LittleEndian.PutUint64(sum[:], maphash.Bytes(f.seeds[0], key)+uint64(db)*goldenRatio)
+	binary.LittleEndian.PutUint64(sum[8:], maphash.Bytes(f.seeds[1], key))
+	return sum
+}
+
 func (f *fingerprints) add(db int, key []byte) error {
-	first, second := maphash.Bytes(f.seeds[0], key)+uint64(db)*goldenRatio, maphash.Bytes(f.seeds[1], key)
-	f.buf = binary.LittleEndian.AppendUint64(binary.LittleEndian.AppendUint64(f.buf, first), second)
+	sum := f.of(db, key)
+	f.buf = append(f.buf, sum[:]...)
 	if f.parts == nil {
 		return nil
 	}
-	_, err := f.parts[scale(second, len(f.parts))].Write(f.buf)
+	_, err := f.parts[scale(binary.LittleEndian.Uint64(sum[8:]), len(f.parts))].Write(f.buf)
 	f.buf = f.buf[:0]
 	return err
 }
@@ -107,7 +122,7 @@ func (f *fingerprints) checkUnique() error {
 
 func (f *fingerprints) checkBuffer() error {
 	n := uint32(len(f.buf) / fingerprintSize)
-	at := func(i uint32) *[fingerprintSize]byte { return (*[fingerprintSize]byte)(f.buf[int(i)*fingerprintSize:]) }
+	at := func(i uint32) *fingerprint { return (*fingerprint)(f.buf[int(i)*fingerprintSize:]) }
 	f.table = resized(f.table, 2<<bits.Len32(n))
 	clear(f.table)
 	mask := uint64(len(f.table) - 1)
@@ -115,7 +130,7 @@ func (f *fingerprints) checkBuffer() error {
 		place := binary.LittleEndian.Uint64(at(i)[:]) & mask
 		for ; f.table[place] != 0; place = (place + 1) & mask {
 			if *at(f.table[place] - 1) == *at(i) {
-				return fmt.Errorf("%w: a key or one of its members is in the file twice", rdb.ErrCorrupt)
+				return repeatedError(*at(i))
 			}
 		}
 		f.table[place] = i + 1

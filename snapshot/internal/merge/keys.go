@@ -22,6 +22,7 @@ type Keys struct {
 	records *spool.Spool
 	runs    []run
 	encoder *rdb.RecordWriter
+	watch   func(bytes int64) // may be nil
 }
 
 // run is where the records of a database begin. They end where the next run begins.
@@ -38,6 +39,29 @@ func (k *Keys) Close() {
 	if k.records != nil {
 		k.records.Close()
 	}
+}
+
+// Size is the number of bytes of the records.
+func (k *Keys) Size() int64 {
+	if k.records == nil {
+		return 0
+	}
+	return k.records.Size()
+}
+
+// Watch has read told of the bytes of records that are read from now on. nil ends that.
+func (k *Keys) Watch(read func(bytes int64)) { k.watch = read }
+
+// watchedRecords counts the bytes that are read.
+type watchedRecords struct {
+	io.ReaderAt
+	read func(bytes int64)
+}
+
+func (w watchedRecords) ReadAt(p []byte, at int64) (int, error) {
+	n, err := w.ReaderAt.ReadAt(p, at)
+	w.read(int64(n))
+	return n, err
 }
 
 // Add adds a key that is not in the set. Keys should come grouped by database.
@@ -70,6 +94,9 @@ func (k *Keys) Drain() []rdb.Section { return k.sections(k.records.Consuming()) 
 
 // sections returns a section for each database that has keys.
 func (k *Keys) sections(from io.ReaderAt) []rdb.Section {
+	if k.watch != nil {
+		from = watchedRecords{from, k.watch}
+	}
 	parts, sizes := map[int][]io.Reader{}, map[int]int64{}
 	for i, r := range k.runs {
 		end := k.records.Size()

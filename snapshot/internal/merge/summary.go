@@ -51,12 +51,17 @@ func (s *Summary) add(db int, p keyspace.Piece) {
 	if s.decoded.AddPiece(db, p); p.Offset > 0 {
 		return
 	}
+	s.count(describe(db, p))
+}
+
+// describe returns what is counted of a key, from its first piece.
+func describe(db int, p keyspace.Piece) rdb.Record {
 	ref, typ := p.Ref, p.Type()
-	s.count(rdb.Record{
+	return rdb.Record{
 		DB: db, Expires: ref.ExpireAt() != keyspace.NoExpire, JSON: typ == keyspace.TypeJSON,
 		ExpiringFields: typ == keyspace.TypeHash && (p.FirstExpiry > 0 || ref.Hash().Expiring() > 0),
 		Delivery:       typ == keyspace.TypeStream && ref.Stream().HasDeliveryState(),
-	})
+	}
 }
 
 func (s *Summary) count(r rdb.Record) {
