@@ -9,6 +9,7 @@ import (
 
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/base/backoff"
+	"github.com/redoubtdb/redoubt/internal/base/progress"
 	"github.com/redoubtdb/redoubt/internal/storage/verdict"
 )
 
@@ -63,6 +64,7 @@ func (s Shard) VerifyMemory(ctx context.Context, progress func(string)) (*verdic
 	}
 	ctx, stop := context.WithCancelCause(ctx)
 	var result *verdict.Record
+	var pace passPace
 	watched := make(chan struct{})
 	go func() {
 		defer close(watched)
@@ -75,7 +77,7 @@ func (s Shard) VerifyMemory(ctx context.Context, progress func(string)) (*verdic
 			case v.Requested < request:
 				stop(errors.New("the shard was deleted or recovered meanwhile"))
 			case r.Pass != nil:
-				progress(describePass(r.Pass, verdict.Reports(v)))
+				progress(pace.describe(time.Now(), r.Pass, verdict.Reports(v)))
 			}
 		}))
 	}()
@@ -117,7 +119,14 @@ func (s Shard) awaitVerifier(ctx context.Context) error {
 	}
 }
 
-func describePass(p *verdict.Pass, reports map[string]verdict.Report) string {
+// passPace estimates the time that a pass has left.
+type passPace struct {
+	memory, storage progress.Estimator
+}
+
+// describe words the progress of a pass. Storage is read after the memory of one node, and at a pace that is not known
+// before, so each of the two has its own time left.
+func (pace *passPace) describe(now time.Time, p *verdict.Pass, reports map[string]verdict.Report) string {
 	text, slowest := fmt.Sprintf("at entry %d", p.Seq), 100
 	if p.Number > 1 {
 		text = fmt.Sprintf("narrowing down a difference (pass %d)", p.Number)
@@ -127,9 +136,12 @@ func describePass(p *verdict.Pass, reports map[string]verdict.Report) string {
 			slowest = min(slowest, r.Percent)
 		}
 	}
-	text += fmt.Sprintf(", memory %d%%", slowest)
-	if r := reports[verdict.StorageParty]; r.Phase != "" {
-		text += fmt.Sprintf(", storage (%s) %d%%", r.Phase, r.Percent)
+	text += fmt.Sprintf(", memory %v", pace.memory.Observe(now, progress.Share(slowest, 100)))
+
+	r := reports[verdict.StorageParty]
+	if r.Phase == "" {
+		pace.storage = progress.Estimator{} // an earlier pass may have used it
+		return text
 	}
-	return text
+	return text + fmt.Sprintf(", storage (%s) %v", r.Phase, pace.storage.Observe(now, progress.Share(r.Percent, 100)))
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/redoubtdb/redoubt/internal/base/backoff"
 	"github.com/redoubtdb/redoubt/internal/base/bytesize"
+	"github.com/redoubtdb/redoubt/internal/base/progress"
 	"github.com/redoubtdb/redoubt/internal/storage/clusterlog"
 	"github.com/redoubtdb/redoubt/internal/storage/region/mirror"
 	"github.com/redoubtdb/redoubt/internal/storage/scrub"
@@ -24,7 +25,7 @@ type Scrubbed struct {
 // Scrub verifies the selected shards' objects at full speed, and records the findings, which starts their repair. Unless
 // one shard is selected, it includes the removed shards, and waits until each mirror has scrubbed its bucket.
 // Damage is no error. After an error, the results so far are returned.
-func (c Cluster) Scrub(ctx context.Context, shards clusterlog.Selection, progress func(format string, args ...any)) (all []Scrubbed, _ error) {
+func (c Cluster) Scrub(ctx context.Context, shards clusterlog.Selection, show func(format string, args ...any)) (all []Scrubbed, _ error) {
 	layout, layoutErr := c.Layout(ctx)
 	nodes, err := c.Nodes(ctx)
 	if err := errors.Join(layoutErr, err); err != nil {
@@ -42,8 +43,10 @@ func (c Cluster) Scrub(ctx context.Context, shards clusterlog.Selection, progres
 				return all, err
 			}
 		}
+		var pace progress.Estimator
 		st, err := scrub.Shard(ctx, c.Cluster, n, scrub.Options{Progress: func(done, total int64) {
-			progress("scrubbing shard %d: %s of %s", n, bytesize.Size(done).Human(), bytesize.Size(total).Human())
+			status := pace.Observe(time.Now(), progress.Share(done, total))
+			show("scrubbing shard %d: %s of %s, %v", n, bytesize.Size(done).Human(), bytesize.Size(total).Human(), status)
 		}})
 		if err != nil {
 			return all, err
@@ -53,7 +56,7 @@ func (c Cluster) Scrub(ctx context.Context, shards clusterlog.Selection, progres
 	if shards.Only {
 		return all, nil
 	}
-	mirrors, err := c.scrubMirrors(ctx, progress)
+	mirrors, err := c.scrubMirrors(ctx, show)
 	return append(all, mirrors...), err
 }
 

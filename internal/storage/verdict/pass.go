@@ -37,7 +37,7 @@ type Report struct {
 	Stage Stage  `json:"stage"`
 	Error string `json:"error,omitempty"`
 	Beat  int    `json:"beat,omitempty"` // grows while the party is running
-	// Percent is the progress, for storage within a Phase.
+	// Percent is the progress. For storage, earlier versions report that within the Phase.
 	Percent int    `json:"percent,omitempty"`
 	Phase   string `json:"phase,omitempty"`
 

@@ -83,7 +83,8 @@ func (a *answer) sumStorage(ctx context.Context, r *verdict.Report, progress fun
 			return tally.SumOf
 		},
 		Progress: func(p snapshot.Progress) {
-			progress(string(p.Phase), p.Bytes+int64(p.Entries), p.TotalBytes+int64(p.TotalEntries))
+			const scale = 1000
+			progress(string(p.Phase), int64(p.Share*scale), scale)
 			_ = backoff.Sleep(ctx, restAfter(min(time.Since(rested), longestWork), storageShare*a.percent())) // the work checks ctx
 			rested = time.Now()
 		},
