@@ -78,7 +78,7 @@ func readSnapshots(ctx context.Context, store *s3segments.Store, objects []s3seg
 // readManifest returns the bytes of a manifest, also of a damaged one. They are never nil.
 func readManifest(ctx context.Context, store *s3segments.Store, key string) ([]byte, error) {
 	b := bytes.NewBuffer([]byte{})
-	err := copyTo(ctx, store, key, b)
+	err := copyTo(ctx, store, key, b, nil)
 	return b.Bytes(), err
 }
 

@@ -5,8 +5,8 @@
 // lower priority, and ends with its context. Every job can be retried, and reuses what an earlier attempt has
 // finished. A snapshot's child may run under another control plane (package control/internal/spread).
 //
-// For a point-in-time recovery, a snapshot of that time is created among the source cluster's objects, with
-// the source's encryption keys. It is then downloaded, removed, and imported into the new cluster.
+// A child seeds a new cluster in bounded memory (snapshot.Repo.Import). For a point-in-time recovery, it reads the source
+// cluster's snapshots and log with the source's encryption keys, and writes nothing there. RDB files are downloaded first.
 //
 // # Fenced deletions
 //
@@ -100,6 +100,7 @@ type Worker struct {
 	resources  map[string]reconcile.Snapshot // see For
 	skipFlag   string                        // of the import, if skipped is set
 	mayCleanUp func(context.Context) bool    // see Guarded; nil: always
+	gauge      gauge                         // follows the children; may be nil
 }
 
 var _ reconcile.Snapshotter = (*Worker)(nil)
@@ -153,8 +154,9 @@ func (w *Worker) Create(ctx context.Context, cluster, name string, progress func
 		if err := w.beginAttempt(ctx, store, cluster, name); err != nil {
 			return st, fmt.Errorf("create snapshot %s: %w", name, err)
 		}
-		progress("in progress")
-		m, err = w.create(ctx, w.anywhere(spread.Task{Needs: w.needsOfCluster(ctx, repo, cluster)}), cluster, name, "--resource", resourceID(resource))
+		progress("starting")
+		task := spread.Task{Needs: w.needsOfCluster(ctx, repo, cluster), Progress: progress}
+		m, err = w.create(ctx, w.anywhere(task), cluster, name, "--resource", resourceID(resource))
 	}
 	if err != nil {
 		return st, err
@@ -244,9 +246,6 @@ func (w *Worker) child(ctx context.Context, cluster string, args ...string) ([]b
 
 func (c Config) tempDir() string { return cmp.Or(c.TempDir, os.TempDir()) }
 
-// firstExtraFile is the descriptor under which a child has the first file that it is given.
-const firstExtraFile = 3
-
 // childWith is child with open files.
 func (w *Worker) childWith(ctx context.Context, cluster string, files []*os.File, args []string) ([]byte, error) {
 	args = append(append(args, "--cluster", cluster), w.cfg.Args...)
@@ -258,6 +257,13 @@ func (w *Worker) childWith(ctx context.Context, cluster string, files []*os.File
 	cmd.Env = append(cmd.Env, childexit.Env, "TMPDIR="+w.cfg.tempDir())
 	var out bytes.Buffer
 	cmd.Stdout, cmd.ExtraFiles = &out, files
+	if w.gauge != nil {
+		stop, err := cmd.Follow(w.gauge)
+		if err != nil {
+			return nil, err
+		}
+		defer stop()
+	}
 	held, err := cmd.StdinPipe() // `snapshot automatic` exits when it is closed
 	if err != nil {
 		return nil, err

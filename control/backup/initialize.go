@@ -10,37 +10,55 @@ import (
 	"github.com/redoubtdb/redoubt/control/reconcile"
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/app/recovery"
+	"github.com/redoubtdb/redoubt/internal/base/child"
 	"github.com/redoubtdb/redoubt/internal/storage/clusterlog"
 	"github.com/redoubtdb/redoubt/s3segments"
 	"github.com/redoubtdb/redoubt/snapshot"
 )
 
-// seed is the data of new shards. It calls download with the URI of each of its RDB files. The nil seed is empty.
-type seed func(download func(uri string) error) error
+// seed is the data of new shards. It has run import that data, and may first fetch it. The nil seed is empty.
+type seed func(ctx context.Context, g gauge, run importer) error
 
-func seedOf(uris []string) seed {
+// importer has a child import what the arguments name. The child has the files from child.FirstExtraFile on.
+type importer func(g gauge, files []*os.File, args []string) error
+
+// downloadShare is the part of a seeding from files that their download is taken to be.
+const downloadShare = 0.1
+
+// seedOf is the data of RDB files in object storage.
+func (w *Worker) seedOf(uris []string) seed {
 	if len(uris) == 0 {
 		return nil
 	}
-	return func(download func(string) error) error {
-		for _, uri := range uris {
-			if err := download(uri); err != nil {
+	return func(ctx context.Context, g gauge, run importer) error {
+		var files []*os.File
+		var paths []string
+		each := downloadShare / float64(len(uris))
+		for i, uri := range uris {
+			f, err := w.scratch()
+			if err != nil {
 				return err
 			}
+			defer f.Close() // it has no name
+			if err := w.fetch(ctx, uri, f, g.between(each*float64(i), each*float64(i+1))); err != nil {
+				return err
+			}
+			files = append(files, f)
+			paths = append(paths, "/dev/fd/"+strconv.Itoa(child.FirstExtraFile+i))
 		}
-		return nil
+		return run(g.between(downloadShare, 1), files, paths)
 	}
 }
 
 // Initialize begins a shard. With files, they are fetched and imported; RDB that cannot
 // be read is reconcile.ErrPermanent.
 func (w *Worker) Initialize(ctx context.Context, cluster string, shard int, files []string, progress func(string)) error {
-	return w.initialize(ctx, cluster, []int{shard}, seedOf(files), progress)
+	return w.initialize(ctx, cluster, []int{shard}, w.seedOf(files), progress)
 }
 
 // InitializeCluster implements reconcile.ShardedSnapshotter.
 func (w *Worker) InitializeCluster(ctx context.Context, cluster string, shards int, files []string, progress func(string)) error {
-	return w.initializeCluster(ctx, cluster, shards, seedOf(files), progress)
+	return w.initializeCluster(ctx, cluster, shards, w.seedOf(files), progress)
 }
 
 func (w *Worker) initializeCluster(ctx context.Context, cluster string, count int, data seed, progress func(string)) error {
@@ -108,7 +126,7 @@ func (w *Worker) initialize(ctx context.Context, cluster string, shards []int, d
 	return nil
 }
 
-// restore downloads the data of new shards, and has a child import it.
+// restore has a child import the data of new shards.
 func (w *Worker) restore(ctx context.Context, store *s3segments.Store, repo *snapshot.Repo, cluster string, shards []int, data seed, progress func(string)) error {
 	if e := w.encryption; len(e.Source) > 0 && len(e.Keys) == 0 {
 		return fmt.Errorf("%w: the snapshot is encrypted: give the new cluster a kms_key_arn, which need not be the same key", reconcile.ErrPermanent)
@@ -136,34 +154,17 @@ func (w *Worker) restore(ctx context.Context, store *s3segments.Store, repo *sna
 	if err != nil {
 		return err
 	}
-	var open []*os.File
-	defer func() {
-		for _, f := range open {
-			_ = f.Close() // it has no name
+	return data(ctx, newGauge(progress), func(g gauge, files []*os.File, source []string) error {
+		g(0, "importing")
+		out, err := w.reporting(g).childWith(ctx, cluster, files, append(args, source...))
+		if notes := notesOf(out); w.skipped != nil && len(notes) > 0 {
+			w.skipped(notes)
 		}
-	}()
-	err = data(func(uri string) error {
-		progress("downloading " + uri)
-		f, err := w.scratch()
-		if err != nil {
-			return err
-		}
-		args = append(args, "/dev/fd/"+strconv.Itoa(firstExtraFile+len(open)))
-		open = append(open, f)
-		return w.fetch(ctx, uri, f)
-	})
-	if err != nil {
 		return err
-	}
-	progress("importing")
-	out, err := w.childWith(ctx, cluster, open, args)
-	if notes := notesOf(out); w.skipped != nil && len(notes) > 0 {
-		w.skipped(notes)
-	}
-	return err
+	})
 }
 
-// importArgs are the arguments of the child that imports, except for the files.
+// importArgs are the arguments of the child that imports, except for the source.
 func (w *Worker) importArgs(ctx context.Context, cluster string, shards []int) ([]string, error) {
 	into := "--shard=" + strconv.Itoa(shards[0])
 	if len(shards) > 1 {

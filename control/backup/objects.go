@@ -14,6 +14,7 @@ import (
 
 	"github.com/redoubtdb/redoubt/control/reconcile"
 	"github.com/redoubtdb/redoubt/internal/base/diskspace"
+	"github.com/redoubtdb/redoubt/internal/base/progress"
 	"github.com/redoubtdb/redoubt/internal/storage/bucketkeys"
 	"github.com/redoubtdb/redoubt/s3segments"
 )
@@ -24,15 +25,20 @@ const part = 8 << 20
 func snapshotPrefix(name string) string { return bucketkeys.Snapshot(name) }
 
 // fetch writes the object s3://bucket/path to a file.
-func (w *Worker) fetch(ctx context.Context, uri string, f *os.File) error {
-	err := w.withFile(ctx, uri, func(store *s3segments.Store, key string) error { return copyTo(ctx, store, key, diskspace.Writer(f)) })
+func (w *Worker) fetch(ctx context.Context, uri string, f *os.File, g gauge) error {
+	copied := func(share float64) { g(share, "downloading "+uri) }
+	copied(0)
+	err := w.withFile(ctx, uri, func(store *s3segments.Store, key string) error {
+		return copyTo(ctx, store, key, diskspace.Writer(f), copied)
+	})
 	if err == nil {
 		_, err = f.Seek(0, 0)
 	}
 	return err
 }
 
-func copyTo(ctx context.Context, store *s3segments.Store, key string, f io.Writer) error {
+// copyTo writes an object to f. copied may be nil.
+func copyTo(ctx context.Context, store *s3segments.Store, key string, f io.Writer, copied func(share float64)) error {
 	info, err := store.Head(ctx, key)
 	if err != nil {
 		return err
@@ -44,6 +50,9 @@ func copyTo(ctx context.Context, store *s3segments.Store, key string, f io.Write
 		}
 		if _, err := f.Write(b); err != nil {
 			return err
+		}
+		if copied != nil {
+			copied(progress.Share(at+part, info.Size))
 		}
 	}
 	return nil
@@ -112,7 +121,7 @@ func (w *Worker) copyObject(ctx context.Context, from *s3segments.Store, key str
 	if err != nil {
 		return err
 	}
-	if err := copyTo(ctx, from, key, diskspace.Writer(f)); err != nil {
+	if err := copyTo(ctx, from, key, diskspace.Writer(f), nil); err != nil {
 		return err
 	}
 	// If this control plane is still elected, the object was not that of a later cluster.

@@ -2,12 +2,12 @@ package backup
 
 import (
 	"context"
-	"crypto/rand"
 	"errors"
 	"path"
 	"regexp"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/redoubtdb/redoubt/control/reconcile"
@@ -18,8 +18,8 @@ import (
 
 var _ reconcile.Restorer = (*Worker)(nil)
 
-// carrier begins the names of the source's snapshots that carry a moment over to a new cluster. No
-// resource can have such a name, and none is used twice, so a late deletion meets nothing else.
+// carrier begins the names of the source's snapshots in which earlier releases carried a moment over to a new cluster.
+// No resource can have such a name, and none was used twice, so a late deletion meets nothing else.
 func carrier(cluster string) string { return "restore." + cluster + "." }
 
 // carrierName matches the whole name, which ends with rand.Text. An operator's snapshot may have the same prefix.
@@ -27,12 +27,12 @@ var carrierName = regexp.MustCompile(`^restore\.[a-z0-9-]+\.[A-Z2-7]{26,}$`)
 
 // InitializeFrom implements reconcile.Restorer.
 func (w *Worker) InitializeFrom(ctx context.Context, cluster string, shard int, from reconcile.Origin, progress func(string)) error {
-	return w.reading(from).initialize(ctx, cluster, []int{shard}, w.seedAt(ctx, cluster, shard, from, progress), progress)
+	return w.reading(from).initialize(ctx, cluster, []int{shard}, w.seedAt(cluster, from), progress)
 }
 
 // InitializeClusterFrom implements reconcile.ShardedSnapshotter.
 func (w *Worker) InitializeClusterFrom(ctx context.Context, cluster string, shards int, from reconcile.Origin, progress func(string)) error {
-	return w.reading(from).initializeCluster(ctx, cluster, shards, w.seedAt(ctx, cluster, firstShard, from, progress), progress)
+	return w.reading(from).initializeCluster(ctx, cluster, shards, w.seedAt(cluster, from), progress)
 }
 
 // reading is the worker that can import the snapshots of an origin.
@@ -44,49 +44,44 @@ func (w *Worker) reading(from reconcile.Origin) *Worker {
 	return &one
 }
 
-// seedAt is the data of an origin's shard. The first shard stands for all those of a sharded origin.
-func (w *Worker) seedAt(ctx context.Context, cluster string, shard int, from reconcile.Origin, progress func(string)) seed {
-	return func(download func(string) error) error {
-		progress("replaying the log of " + from.Cluster)
-		uris, err := w.encrypted(from.Encryption).saveMoment(ctx, cluster, shard, from)
-		if err == nil {
-			err = seedOf(uris)(download)
+// seedAt is the data of an origin. The child reads all shards of a sharded one.
+func (w *Worker) seedAt(cluster string, from reconcile.Origin) seed {
+	return func(ctx context.Context, g gauge, run importer) error {
+		if err := w.checkEtcds(ctx, from.Cluster); err != nil {
+			return err
 		}
-		return errors.Join(err, w.Abandon(ctx, cluster, from.Cluster))
+		if err := w.Abandon(ctx, cluster, from.Cluster); err != nil {
+			return err
+		}
+
+		var point string
+		switch {
+		case from.Latest:
+			point = "latest"
+		case from.Seq != 0:
+			point = strconv.FormatInt(from.Seq, 10)
+		default:
+			point = from.At.Format(time.RFC3339Nano)
+			// The control plane that was asked may have a clock that is ahead of this one's.
+			if err := backoff.Sleep(ctx, time.Until(from.At)); err != nil {
+				return err
+			}
+		}
+		args := []string{"--from-log", point, "--from-cluster", from.Cluster}
+		if keys := from.Encryption.Keys; len(keys) > 0 {
+			args = append(args, "--from-encryption-key", strings.Join(keys, ","))
+		}
+
+		err := run(g, nil, args)
+		if err != nil && strings.Contains(err.Error(), "unknown flag: --from-log") {
+			// This is no permanent failure: once this process has restarted, parent and child match again.
+			return errors.New("the program's file was replaced by an earlier release: restart the control plane")
+		}
+		return err
 	}
 }
 
-// saveMoment makes a snapshot of the source at a moment, and returns its files. w has the source's keys.
-func (w *Worker) saveMoment(ctx context.Context, cluster string, shard int, from reconcile.Origin) (uris []string, err error) {
-	args := []string{"--at-seq", strconv.FormatInt(from.Seq, 10)}
-	if from.Latest {
-		args = nil
-	} else if from.Seq == 0 {
-		args = []string{"--at", from.At.Format(time.RFC3339Nano)}
-		// The control plane that was asked may have a clock that is ahead of this one's.
-		if err := backoff.Sleep(ctx, time.Until(from.At)); err != nil {
-			return nil, err
-		}
-	}
-	if shard != firstShard {
-		args = append(args, "--shard", strconv.Itoa(shard))
-	}
-	m, err := w.create(ctx, w.child, from.Cluster, carrier(cluster)+rand.Text(), args...)
-	if err != nil {
-		return nil, err
-	}
-	store, _, err := w.on(ctx, from.Cluster, live)
-	if err != nil {
-		return nil, err
-	}
-	defer store.Close()
-	for i := range m.Shards {
-		uris = append(uris, store.URL(m.Shards[i].RDB.Key))
-	}
-	return uris, nil
-}
-
-// Abandon implements reconcile.Restorer.
+// Abandon implements reconcile.Restorer. Only a control plane of an earlier release leaves anything.
 func (w *Worker) Abandon(ctx context.Context, cluster, source string) error {
 	store, _, err := w.on(ctx, source, live)
 	if err != nil {

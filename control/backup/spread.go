@@ -29,7 +29,7 @@ func newPool(id string, cfg Config, free func() spread.Room) *spread.Pool {
 			}
 			fenced := cfg
 			fenced.Fence = f
-			return New(fenced).encrypted(reconcile.Encryption{Keys: t.Keys}).child(ctx, t.Cluster, t.Args...)
+			return New(fenced).encrypted(reconcile.Encryption{Keys: t.Keys}).forTask(t).child(ctx, t.Cluster, t.Args...)
 		},
 	})
 }
@@ -60,12 +60,20 @@ type runner func(ctx context.Context, cluster string, args ...string) ([]byte, e
 // anywhere runs a snapshot on a machine that has room for it. The runner completes the task.
 func (w *Worker) anywhere(t spread.Task) runner {
 	if w.cfg.Pool == nil {
-		return w.child
+		return w.forTask(t).child
 	}
 	return func(ctx context.Context, cluster string, args ...string) ([]byte, error) {
 		t.Cluster, t.Args, t.Keys = cluster, args, w.encryption.Keys
 		return w.cfg.Pool.Run(ctx, w.cfg.Fence, t)
 	}
+}
+
+// forTask is the worker whose children report to the task.
+func (w *Worker) forTask(t spread.Task) *Worker {
+	if t.Progress == nil {
+		return w
+	}
+	return w.reporting(newGauge(t.Progress))
 }
 
 // needsOfCluster is needsOf for all shards, which are built one at a time. The child reports what cannot be read here.

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"go.etcd.io/etcd/api/v3/mvccpb"
@@ -74,16 +75,17 @@ func (p *Pool) help(ctx context.Context, kv *mvccpb.KeyValue, r record) error {
 	}
 	defer session.Close() // or else the claim expires
 	key := string(kv.Key)
+	held := claim{claimsPrefix + strings.TrimPrefix(key, tasksPrefix), session}
 	r.Claimed, r.Helper = true, p.cfg.ID
 	resp, err := p.txn(ctx, []clientv3.Cmp{unchanged(key, kv.ModRevision)},
 		clientv3.OpPut(key, r.String(), clientv3.WithIgnoreLease()),
-		clientv3.OpPut(claimsPrefix+strings.TrimPrefix(key, tasksPrefix), "", clientv3.WithLease(session.Lease())))
+		held.put(""))
 	if err != nil || !resp.Succeeded {
 		return err
 	}
 	p.cfg.Logger.Info("running a task for the leader", "cluster", r.Cluster)
 	fence := reconcile.Fence{Key: key, CreateRevision: kv.CreateRevision}
-	out, failed := p.executeWhile(ctx, fence, session.Done(), r.Task)
+	out, failed := p.executeWhile(ctx, fence, held, r.Task)
 	if len(out) > maxResult {
 		failed = errors.New("the output is too large to return")
 	}
@@ -100,22 +102,40 @@ func (p *Pool) help(ctx context.Context, kv *mvccpb.KeyValue, r record) error {
 	}
 }
 
-// executeWhile stops the task when its fence or its claim ends, or the machine becomes unfit.
-func (p *Pool) executeWhile(ctx context.Context, fence reconcile.Fence, expired <-chan struct{}, t Task) ([]byte, error) {
+// claim is a helper's key for a task.
+type claim struct {
+	key     string
+	session *concurrency.Session
+}
+
+// put cannot revive a claim that has expired, because it names the lease.
+func (c claim) put(progress string) clientv3.Op {
+	return clientv3.OpPut(c.key, progress, clientv3.WithLease(c.session.Lease()))
+}
+
+// executeWhile stops the task when its fence or its claim ends, or the machine becomes unfit. It publishes the task's
+// progress with each check of the fence.
+func (p *Pool) executeWhile(ctx context.Context, fence reconcile.Fence, held claim, t Task) ([]byte, error) {
 	var watching sync.WaitGroup
 	defer watching.Wait()
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
+	var progress atomic.Pointer[string] // nil: there is nothing new
+	t.Progress = func(text string) { progress.Store(&text) }
 	watching.Go(func() {
 		for backoff.Sleep(ctx, helpEvery) == nil {
 			if !p.Fit() {
 				cancel(errors.New("its machine has become unfit"))
 			}
 			select {
-			case <-expired:
+			case <-held.session.Done():
 				cancel(errors.New("the claim on the task has expired"))
 			default:
-				resp, err := p.txn(ctx, []clientv3.Cmp{fence.Holds()}, clientv3.OpGet(fence.Key, clientv3.WithCountOnly()))
+				op := clientv3.OpGet(fence.Key, clientv3.WithCountOnly())
+				if text := progress.Swap(nil); text != nil {
+					op = held.put(*text)
+				}
+				resp, err := p.txn(ctx, []clientv3.Cmp{fence.Holds()}, op)
 				if err == nil && !resp.Succeeded {
 					cancel(errors.New("the leader no longer waits for the task"))
 				}

@@ -145,6 +145,9 @@ func (o *offer) await(ctx context.Context) ([]byte, error) {
 		case kvs[0] == nil || kvs[1] == nil:
 			return nil, fmt.Errorf("%w: %s", ErrLost, r.Helper)
 		}
+		if text := kvs[1].Value; len(text) > 0 && o.task.Progress != nil {
+			o.task.Progress(string(text))
+		}
 		_ = backoff.Sleep(ctx, checkEvery) // read reports the end of ctx
 	}
 }

@@ -7,7 +7,7 @@
 // # Keys, below /redoubt-control/
 //
 //	tasks/<id>   the task, and later its result; on the lease of the leader's election key
-//	claims/<id>  present while a helper runs the task; on that helper's lease
+//	claims/<id>  present while a helper runs the task, with its progress; on that helper's lease
 //	last-task    rewritten with each offer, so that a delayed request cannot repeat one
 //
 // A helper works under the task's key as its fence. That ends with the leader's term, or when the leader gives the helper up.
@@ -50,6 +50,8 @@ type Task struct {
 	Args    []string `json:"args"`
 	Keys    []string `json:"keys,omitempty"` // the names of the cluster's master keys
 	Needs   Room     `json:"needs"`
+	// Progress is told how far the task is, wherever it runs. It may be nil.
+	Progress func(text string) `json:"-"`
 }
 
 // subject is equal for a task and its retry.

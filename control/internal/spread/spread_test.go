@@ -57,12 +57,15 @@ func (m *machines) add(name, version string, free Room) (*Pool, *world.Process) 
 	process := m.world.Process(name, "any")
 	p := New(Config{
 		ID: name, Version: version, Etcd: process.Etcd, Logger: slog.New(slog.DiscardHandler), Free: func() Room { return free },
-		Execute: func(ctx context.Context, f reconcile.Fence, _ Task) ([]byte, error) {
+		Execute: func(ctx context.Context, f reconcile.Fence, task Task) ([]byte, error) {
 			if name == "broken" {
 				return nil, reconcile.ErrPermanent
 			}
 			m.count(name, 1, f)
 			defer m.count(name, -1)
+			if task.Progress != nil {
+				task.Progress("halfway on " + name)
+			}
 			return []byte(name), backoff.Sleep(ctx, time.Minute)
 		},
 	})
@@ -100,6 +103,17 @@ func (m *machines) runMany(tasks int, want map[string]int) {
 	if left, err := m.leader.cfg.Etcd.Get(m.t.Context(), tasksPrefix, clientv3.WithPrefix()); err != nil || left.Count > 0 {
 		m.t.Errorf("left in etcd: %v, %v", left, err)
 	}
+}
+
+func TestProgressOfAHelperReachesTheLeader(t *testing.T) {
+	withLeader(t, Room{}, func(t *testing.T, m *machines) {
+		m.add("helper", "1", ample)
+		var last string
+		_, err := m.leader.Run(t.Context(), m.fence, Task{Cluster: "shop", Needs: one, Progress: func(text string) { last = text }})
+		if err != nil || last != "halfway on helper" {
+			t.Errorf("the last progress is %q: %v", last, err)
+		}
+	})
 }
 
 func TestTasksSpreadWithinMemoryAndDisk(t *testing.T) {

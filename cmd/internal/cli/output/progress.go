@@ -1,12 +1,12 @@
 package output
 
 import (
-	"cmp"
 	"fmt"
 	"io"
 	"sync"
 	"time"
 
+	"github.com/redoubtdb/redoubt/internal/base/child"
 	"github.com/redoubtdb/redoubt/internal/base/printable"
 	"github.com/redoubtdb/redoubt/internal/base/progress"
 	"github.com/redoubtdb/redoubt/snapshot"
@@ -112,25 +112,13 @@ func RetryNotice(w io.Writer) func(error) {
 	}
 }
 
-// phaseText says what a snapshot's phase does.
-var phaseText = map[snapshot.Phase]string{
-	snapshot.PhaseSearch:   "searching for the point in time",
-	snapshot.PhaseBase:     "loading the base snapshot",
-	snapshot.PhaseImport:   "reading an RDB file",
-	snapshot.PhaseFetch:    "reading the node's data",
-	snapshot.PhaseReplay:   "replaying the log",
-	snapshot.PhaseMerge:    "merging the changed keys",
-	snapshot.PhaseWrite:    "writing the file",
-	snapshot.PhaseCheck:    "verifying the file",
-	snapshot.PhaseUpload:   "uploading",
-	snapshot.PhaseReadBack: "verifying the upload",
-	snapshot.PhaseDelete:   "deleting",
-}
-
-// Snapshot shows the progress of work on snapshots.
+// Snapshot shows the progress of work on snapshots, and passes it on to a parent process that follows this one.
 func (p *Progress) Snapshot(at snapshot.Progress) {
-	text := fmt.Sprintf("shard %d: %s", at.Shard, cmp.Or(phaseText[at.Phase], string(at.Phase)))
+	child.Report(at.Share, at.Phase.Activity())
+	text := fmt.Sprintf("shard %d: %s", at.Shard, at.Phase.Activity())
 	switch {
+	case at.Share > 0:
+		text = fmt.Sprintf("%v (%s)", p.observe("snapshot", at.Share), text)
 	case at.Phase == snapshot.PhaseSearch:
 		text += fmt.Sprintf(", segment %d of %d", at.Entries, at.TotalEntries)
 	case at.Phase == snapshot.PhaseMerge && at.TotalEntries > 0:

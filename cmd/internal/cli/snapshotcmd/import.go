@@ -1,8 +1,6 @@
 package snapshotcmd
 
 import (
-	"cmp"
-	"context"
 	"errors"
 	"fmt"
 	"time"
@@ -17,7 +15,6 @@ import (
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/usage"
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/app/recovery"
-	"github.com/redoubtdb/redoubt/internal/crypto/keyring"
 	"github.com/redoubtdb/redoubt/node/keyspace"
 	"github.com/redoubtdb/redoubt/snapshot"
 )
@@ -48,9 +45,9 @@ With --shards the new cluster is sharded. The keys are divided by hash slot, wha
 number of shards they come from, and every shard gets all functions, scripts and index
 definitions. If the command is interrupted, run it again.
 
-The command needs enough space in --temp-dir for all the data, and enough memory for
-it. With --shards it needs memory only for the largest file (or appendonlydir) plus
-one shard.
+The command needs space in --temp-dir for all the data, and 512 MiB of memory plus a few
+times the largest value. Append-only files are replayed in memory, so they need enough
+for their data.
 
 To seed a "redoubt dev" from a file, use "redoubt dev --import FILE.rdb".
 
@@ -79,6 +76,11 @@ To seed a "redoubt dev" from a file, use "redoubt dev --import FILE.rdb".
 	cmd.Flags().StringVar(&from.cluster, "from-cluster", "", "cluster whose snapshot to restore, instead of reading files")
 	cmd.Flags().StringVar(&from.snapshot, "from-snapshot", "", "name of the snapshot to restore")
 	cmd.Flags().StringVar(&from.store, "from-store", "", "--store of the source cluster, on the same S3 service (default: this cluster's)")
+	// The control plane's, for a point-in-time recovery.
+	cmd.Flags().StringVar(&from.log, "from-log", "", "point in the log of --from-cluster, which uses the same etcd: a time, the number of an entry, or latest")
+	cmd.Flags().Lookup("from-log").Hidden = true
+	cmd.Flags().StringVar(&from.keys, "from-encryption-key", "", "--encryption-key of the source cluster (default: this cluster's)")
+	cmd.Flags().Lookup("from-encryption-key").Hidden = true
 	asJSON := output.AddJSONFlag(cmd)
 	t := target.AddFlags(cmd)
 	t.Sources.Names = append(t.Sources.Names, flags.Databases)
@@ -93,8 +95,7 @@ To seed a "redoubt dev" from a file, use "redoubt dev --import FILE.rdb".
 			s = s.On(0) // a node's configuration file may name any shard
 		}
 		if from.cluster != "" {
-			var err error
-			if o.From, err = from.open(cmd.Context(), s); err != nil {
+			if err := from.open(cmd.Context(), s, &o); err != nil {
 				return err
 			}
 		}
@@ -122,42 +123,6 @@ To seed a "redoubt dev" from a file, use "redoubt dev --import FILE.rdb".
 		return printManifest(cmd.OutOrStdout(), s, in.Manifest)
 	})
 	return cmd
-}
-
-// importOrigin is the flags that name another cluster's snapshot.
-type importOrigin struct{ cluster, snapshot, store string }
-
-func (o *importOrigin) check(cmd *cobra.Command, files []string) error {
-	if o.cluster == "" || o.snapshot == "" || len(files) > 0 {
-		return usage.Errorf(cmd, "pass either files, or both --from-cluster and --from-snapshot")
-	}
-	if err := etcdfence.CheckName(o.cluster); err != nil {
-		return usage.Errorf(cmd, "--from-cluster: %w", err)
-	}
-	return snapshot.CheckName(o.snapshot)
-}
-
-// open finds the snapshot before anything of the new cluster is stored. The copy of an encrypted one is
-// encrypted, unless the command line says otherwise.
-func (o *importOrigin) open(ctx context.Context, s *target.Session) (*snapshot.Origin, error) {
-	conn := s.Conn
-	conn.Cluster, conn.Store = o.cluster, cmp.Or(o.store, conn.Store)
-	store, err := conn.OpenStore(ctx, s.Log, nil)
-	if err != nil {
-		return nil, err
-	}
-	repo := snapshot.Open(store, o.cluster, snapshot.Options{Logger: s.Log, Keys: keyring.New(s.Master, store, o.cluster)})
-	m, err := repo.Show(ctx, o.snapshot)
-	if err != nil {
-		return nil, fmt.Errorf("%s: %w", store.URL(""), err)
-	}
-	if err := m.RefusePartial(); err != nil {
-		return nil, err
-	}
-	if m.Shards[0].Encrypted != nil && s.Sources.From["encrypt-snapshots"] != flags.FromFlag {
-		s.Encryption.Snapshots = true
-	}
-	return &snapshot.Origin{Repo: repo, Snapshot: o.snapshot}, nil
 }
 
 // importError adds what to do about it.
