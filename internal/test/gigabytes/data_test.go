@@ -12,8 +12,8 @@ import (
 	"github.com/redis/go-redis/v9"
 )
 
-// bytesPerUser is about what a node needs for the commands of one user.
-const bytesPerUser = 1000
+// bytesPerUser is what one user adds to a node's used_memory_dataset. The import logs the total.
+const bytesPerUser = 927
 
 // largeKeys are examples of each kind of large collection.
 var largeKeys = []string{"board:0", "follows:0", "events:0", "jobs:0"}

@@ -17,6 +17,7 @@
 //
 // Memory is anonymous resident memory, sampled on every server. A job's memory is that of its commands and child
 // processes, plus what the server's own processes have grown by since they were idle. Nodes and etcd count separately.
+// A control plane that one job has left large is restarted before the next.
 //
 // All processes share the machine's CPUs, and the disks' images share its disk with the buckets. So run it on an idle
 // machine. To add a job, write a step that calls measure, and list it in steps_test.go.

@@ -24,6 +24,7 @@ const (
 type process struct {
 	command string // the leading words of its arguments, such as "server etcd"
 	memory  int64
+	pid     int
 }
 
 func (p process) role() role {
@@ -48,7 +49,7 @@ func processesOn(hw cluster.Hardware) (found []process, _ error) {
 		words, _, _ := strings.Cut(string(line), "\x00-")
 		args := strings.Fields(strings.ReplaceAll(words, "\x00", " "))
 		if len(args) > 1 {
-			found = append(found, process{strings.Join(args[1:min(3, len(args))], " "), memlimit.Private(pid)})
+			found = append(found, process{strings.Join(args[1:min(3, len(args))], " "), memlimit.Private(pid), pid})
 		}
 	}
 	return found, err
@@ -106,11 +107,11 @@ func TestUsageCountsWhicheverProcessWorks(t *testing.T) {
 		processes []process
 		want      usage
 	}{
-		"idle":                  {[]process{{"control", 20}, {"server etcd", 40}, {"node", 500}, {"node", 50}}, usage{Etcd: 40, Nodes: 550}},
-		"the control plane":     {[]process{{"control", 630}, {"agent", 10}, {"restore", 5}}, usage{Job: 605, Process: "control"}},
-		"a command and a child": {[]process{{"control", 40}, {"cluster create", 5}, {"snapshot import", 300}}, usage{Job: 315, Process: "snapshot import"}},
-		"an automatic snapshot": {[]process{{"restore", 200}, {"snapshot create", 160}}, usage{Job: 200, Process: "restore"}},
-		"a snapshot":            {[]process{{"snapshot create", 5}, {"snapshot create", 160}}, usage{Job: 160, Process: "snapshot create"}},
+		"idle":                  {[]process{{"control", 20, 0}, {"server etcd", 40, 0}, {"node", 500, 0}, {"node", 50, 0}}, usage{Etcd: 40, Nodes: 550}},
+		"the control plane":     {[]process{{"control", 630, 0}, {"agent", 10, 0}, {"restore", 5, 0}}, usage{Job: 605, Process: "control"}},
+		"a command and a child": {[]process{{"control", 40, 0}, {"cluster create", 5, 0}, {"snapshot import", 300, 0}}, usage{Job: 315, Process: "snapshot import"}},
+		"an automatic snapshot": {[]process{{"restore", 200, 0}, {"snapshot create", 160, 0}}, usage{Job: 200, Process: "restore"}},
+		"a snapshot":            {[]process{{"snapshot create", 5, 0}, {"snapshot create", 160, 0}}, usage{Job: 160, Process: "snapshot create"}},
 	} {
 		if got := usageOf(c.processes, idle); got != c.want {
 			t.Errorf("%s: got %+v, want %+v", name, got, c.want)

@@ -1,12 +1,15 @@
 package gigabytes
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -156,7 +159,7 @@ func dialRedis(t *testing.T, server *testenv.Redis) *redis.Client {
 	return c
 }
 
-// settle waits for automatic snapshots, which would count for the next job, and frees the space of temporary files.
+// settle ends what would count for the next job, and frees the space of temporary files.
 func (r *region) settle(t *testing.T) {
 	for _, s := range r.servers {
 		r.await(t, "no snapshot runs on "+s.Name, func(context.Context) error {
@@ -170,4 +173,43 @@ func (r *region) settle(t *testing.T) {
 		})
 		s.Host.TrimDisk(t)
 	}
+	for _, s := range r.servers {
+		r.renewControlPlane(t, s)
+	}
+}
+
+// renewControlPlane restarts one that has grown, because Go takes minutes to return the memory of an earlier job.
+func (r *region) renewControlPlane(t *testing.T, s *server) {
+	const tolerated = 24 << 20
+	var old process
+	r.await(t, "a control plane runs on "+s.Name, func(context.Context) (err error) {
+		old, err = s.controlPlane()
+		return err
+	})
+	if old.memory <= s.idle[old.command]+tolerated {
+		return
+	}
+
+	must(t, syscall.Kill(old.pid, syscall.SIGTERM)) // the server starts it again
+	r.await(t, "the control plane has restarted on "+s.Name, func(ctx context.Context) error {
+		current, err := s.controlPlane()
+		if err != nil || current.pid == old.pid {
+			return cmp.Or(err, errors.New("the old one still runs"))
+		}
+		out, code, err := testenv.Run(ctx, s.Command("cluster", "ls"))
+		if err == nil && code != 0 {
+			return errors.New(out)
+		}
+		return err
+	})
+}
+
+func (s *server) controlPlane() (process, error) {
+	processes, err := processesOn(s.hardware)
+	for _, p := range processes {
+		if p.command == "control" {
+			return p, nil
+		}
+	}
+	return process{}, cmp.Or(err, errors.New("there is no such process"))
 }

@@ -17,7 +17,11 @@ func (s *site) startWest(t *testing.T) {
 	s.west.noteIdleMemory(t)
 
 	t.Cleanup(func() {
+		west := s.west
 		s.west = nil
+		for _, server := range west.servers {
+			server.Host.TrimDisk(t)
+		}
 		if s.hasStandby {
 			s.east.run(t, "standby detach --cluster shop")
 		}

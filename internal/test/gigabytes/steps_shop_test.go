@@ -5,6 +5,15 @@ import (
 	"testing"
 )
 
+// deleteSnapshotAfterwards keeps the named snapshot out of the mirror, where it would only take space.
+func (s *site) deleteSnapshotAfterwards(t *testing.T) {
+	t.Cleanup(func() {
+		if s.hasSnapshot {
+			s.east.run(t, "snapshot delete %s --cluster shop", snapshotName)
+		}
+	})
+}
+
 // takeSnapshot leaves the comparison to a new cluster, because the snapshot is encrypted.
 func takeSnapshot(tr *trial) {
 	tr.needShop(tr.t)

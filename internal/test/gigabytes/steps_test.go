@@ -28,7 +28,7 @@ var groups = []group{
 		{"seed-rdb-3", "New cluster from an RDB file, 3 shards", seedFromRDB(manyShards)},
 		{"import", "Live import", importLive},
 	}},
-	{"shop", nil, []step{
+	{"shop", (*site).deleteSnapshotAfterwards, []step{
 		{"snapshot", "Snapshot", takeSnapshot},
 		{"seed-snapshot-1", "New cluster from a snapshot", seedFromSnapshot(1)},
 		{"seed-snapshot-3", "New cluster from a snapshot, 3 shards", seedFromSnapshot(manyShards)},
