@@ -5,7 +5,7 @@
 //
 //   - [Cluster.Layout] lists the shards.
 //   - [Cluster.Locate] finds a moment in their logs, and [Cluster.Reach] the oldest moment that can be restored.
-//   - [Shard.Load] and [Shard.LoadPart] rebuild a shard's data at an entry.
+//   - [Shard.Load] rebuilds a shard's data at an entry, and [Shard.LoadKeys] and [Shard.Select] some of its keys.
 //
 // The searches and the fallback between snapshots are implemented in package snapshot, whose public API needs them too.
 //

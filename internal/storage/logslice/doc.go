@@ -5,4 +5,7 @@
 // that place. An effect that writes such a key is marked, with one bit, and its inputs join the set. An effect
 // that replaces or deletes a key without reading it takes the key out of the set, and a flush takes out a whole
 // database. The caller then loads the keys of the set from a snapshot, and the Slice applies the marked effects in order.
+//
+// A [Subset] works forward, for a reader that follows the log and cannot look at its end first. It holds some keys, and
+// names the others that an entry reads for them, which the caller rebuilds with a Slice.
 package logslice

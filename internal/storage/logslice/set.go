@@ -7,6 +7,7 @@ type Set struct {
 	match func(name []byte) bool
 	dbs   map[int]*dbSet
 	rest  bool // match applies to the databases that are not in dbs
+	size  int64
 }
 
 // dbSet is the part of a Set in one database.
@@ -47,8 +48,12 @@ func (s *Set) Add(k Key) bool {
 		return false
 	}
 	s.db(k.DB).names[string(k.Name)] = true
+	s.size += nameMemory + int64(len(k.Name))
 	return true
 }
+
+// Size estimates the bytes of the names and databases that were added. It may count some that are gone.
+func (s *Set) Size() int64 { return s.size }
 
 // AddMatching makes the set have exactly the matching keys in the given databases, or in all if there are none.
 func (s *Set) AddMatching(dbs ...int) {
@@ -57,11 +62,15 @@ func (s *Set) AddMatching(dbs ...int) {
 	}
 	for _, n := range dbs {
 		s.dbs[n] = &dbSet{matching: true, names: map[string]bool{}}
+		s.size += nameMemory
 	}
 }
 
 func (s *Set) remove(k Key) {
 	d := s.db(k.DB)
+	if d.names[string(k.Name)] {
+		s.size -= nameMemory + int64(len(k.Name))
+	}
 	delete(d.names, string(k.Name))
 	if d.matching && len(d.names) < maxExceptions && s.match(k.Name) {
 		d.names[string(k.Name)] = false
@@ -92,7 +101,7 @@ func (s *Set) Empty() bool {
 }
 
 func (s *Set) clone() *Set {
-	c := &Set{match: s.match, dbs: map[int]*dbSet{}, rest: s.rest}
+	c := &Set{match: s.match, dbs: map[int]*dbSet{}, rest: s.rest, size: s.size}
 	for n, d := range s.dbs {
 		c.dbs[n] = &dbSet{d.matching, maps.Clone(d.names)}
 	}

@@ -80,6 +80,8 @@ func (s *Slice) Prepend(f wal.Effect) error {
 	case s.Kept.Empty():
 		s.needed.removeWhole(c)
 		s.spared = append(s.spared, nil)
+	case len(s.spared) > 0 && s.spared[len(s.spared)-1] != nil && *s.spared[len(s.spared)-1] == s.Kept:
+		s.spared = append(s.spared, s.spared[len(s.spared)-1]) // a set of slots takes 2 KiB
 	default:
 		s.spared = append(s.spared, new(s.Kept))
 	}

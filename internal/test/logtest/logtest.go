@@ -128,6 +128,12 @@ func (l *Log) Write(units ...string) wal.Position {
 		}
 		payload = u.AppendTo(payload)
 	}
+	return l.Append(payload)
+}
+
+// Append appends an entry of encoded units.
+func (l *Log) Append(payload []byte) wal.Position {
+	l.t.Helper()
 	e := l.term.Tail().Next(wal.KindEffects, l.term.Epoch(), l.Now.UnixMilli(), payload)
 	if e.Level = l.Level; l.encrypter != nil {
 		var err error
