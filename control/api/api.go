@@ -78,7 +78,7 @@ type Access struct {
 	DefaultsVersion int
 	// FinalSnapshots gives a temporary snapshot to deletions that ask for the default.
 	FinalSnapshots bool
-	// ChangesMemory bounds the sum of node_memory over the streams of changes that hold a cluster's data.
+	// ChangesMemory bounds what the streams of changes hold together (changes.Budget).
 	ChangesMemory bytesize.Size
 	// MirrorStores are the only stores of other regions that clusters may name.
 	MirrorStores map[string]s3segments.Config

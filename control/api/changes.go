@@ -8,13 +8,11 @@ import (
 	"net/url"
 	"slices"
 	"strconv"
-	"strings"
 	"time"
 
 	"github.com/redoubtdb/redoubt/control/spec"
 	"github.com/redoubtdb/redoubt/control/wire"
 	"github.com/redoubtdb/redoubt/internal/app/changes"
-	"github.com/redoubtdb/redoubt/internal/base/bytesize"
 )
 
 // maxFilters bounds a stream's patterns, and its databases.
@@ -75,15 +73,8 @@ func changeOptions(query string, now time.Time) (o changes.Options, err error) {
 
 // streamChanges answers with a cluster's changes. It returns an error only while nothing was answered.
 func (a *API) streamChanges(ctx context.Context, r *request, c *wire.Resource[spec.Cluster], o changes.Options) error {
-	var held bytesize.Size
-	// One that is resumed in the middle of its snapshot loads the data unasked.
-	switch from, _ := changes.ParsePosition(strings.TrimSpace(r.URL.Query().Get("from"))); {
-	case o.Values, o.Deltas:
-		held = c.Spec.NodeMemory * bytesize.Size(max(c.Spec.NumShards, len(reportedStatus(c).Shards), 1))
-	case o.Snapshot, from.Snapshot: // which holds one shard at a time
-		held = c.Spec.NodeMemory
-	}
-	out, err := a.streamLines(ctx, r, a.changesRoute(), c, held, func(ctx context.Context, out *lines, begin func()) error {
+	o.Budget = a.streams.memory
+	out, err := a.streamLines(ctx, r, a.changesRoute(), c, func(ctx context.Context, out *lines, begin func()) error {
 		return a.data.Changes(ctx, c.Spec.Name, masterKeys(c), o, func(b changes.Batch) error {
 			begin()
 			return out.batch(ctx, b)

@@ -86,16 +86,6 @@ func TestStreamsAreBounded(t *testing.T) {
 	for _, query := range []string{"&mach=a", "&db=-1", "&values", "&from=soon", "&once=true", "&match=a;b", strings.Repeat("&match=a", 33)} {
 		shop.do(400, once+query)
 	}
-	admin.do(200, `PATCH clusters/bank {"version":1,"node_memory":"2GiB"}`)
-	other, revoke := admin.operator()
-	last := other.follow("values=true")
-	for _, loads := range []string{"&values=true", "&snapshot=true", "&from=4-1-0000000000000001-s7"} {
-		admin.do(413, "GET clusters/bank/changes?once=true"+loads)
-		shop.do(503, once+loads)
-	}
-	revoke()
-	last()
-	shop.do(200, once+"&values=true")
 	for range api.MaxStreams / api.MaxStreamsOfToken {
 		shop.do(200, once)
 		other, _ := admin.operator()
@@ -108,11 +98,29 @@ func TestStreamsAreBounded(t *testing.T) {
 	shop.do(200, "GET clusters/shop")
 }
 
+func TestStreamIsChargedForWhatItHolds(t *testing.T) {
+	admin, _ := twoTeams(t)
+	admin.do(200, `PATCH clusters/shop {"version":1,"node_memory":"8GiB"}`)
+	const once = "GET clusters/shop/changes?once=true&values=true"
+	admin.do(200, once)
+	admin.do(503, once+"&match=crowded")
+
+	refused, ended := admin.do(413, once+"&match=large"), admin.follow("values=true&match=growing")()
+	for _, want := range []string{wire.ProblemTooLarge, "needs 1.75 GiB", "changes-memory is 1GiB", "`redoubt server set --changes-memory 3GiB`"} {
+		if !strings.Contains(refused, want) || !strings.Contains(ended, want) {
+			t.Errorf("no %q in %s or in %s", want, refused, ended)
+		}
+	}
+	if note := parsed[wire.StreamNote](t, ended); !note.End || note.Resume == "" {
+		t.Errorf("no position to resume from: %s", ended)
+	}
+}
+
 func TestStreamOfManyShards(t *testing.T) {
 	admin, _ := twoTeams(t)
 	admin.do(201, `POST clusters {"name":"wide","node_memory":"1GiB","acl_name":"open-access","num_shards":2}`)
 	const once = "GET clusters/wide/changes?once=true"
-	admin.do(413, once+"&values=true")
+	admin.do(200, once+"&values=true")
 	admin.do(200, once+"&snapshot=true")
 	var position []string
 	for shard := range 500 {

@@ -15,7 +15,6 @@ import (
 	"github.com/redoubtdb/redoubt/control/wire"
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/app/changes"
-	"github.com/redoubtdb/redoubt/internal/base/bytesize"
 	"github.com/redoubtdb/redoubt/internal/storage/logread"
 )
 
@@ -26,10 +25,10 @@ const recheckEvery = time.Second
 // request and commits the response to status 200.
 type producer func(ctx context.Context, out *lines, begin func()) error
 
-// streamLines runs a producer for as long as the request may have the data. held is how much of the cluster's data
-// the producer keeps in memory. The result is nil if nothing was written; otherwise the caller ends the stream.
-func (a *API) streamLines(ctx context.Context, r *request, of route, c *wire.Resource[spec.Cluster], held bytesize.Size, produce producer) (*lines, error) {
-	done, err := a.streams.take(r.token.ID, held)
+// streamLines runs a producer for as long as the request may have the data. The result is nil if nothing was
+// written; otherwise the caller ends the stream.
+func (a *API) streamLines(ctx context.Context, r *request, of route, c *wire.Resource[spec.Cluster], produce producer) (*lines, error) {
+	done, err := a.streams.take(r.token.ID)
 	if err != nil {
 		return nil, err
 	}
@@ -58,11 +57,16 @@ func (a *API) follow(ctx context.Context, r *request, of route, c *wire.Resource
 			beside.Go(func() { end(out.keepAlive(ctx)) })
 		}
 	})
+	tooLarge, _ := errors.AsType[*changes.TooLargeError](err)
 	switch {
 	case ctx.Err() != nil:
 		return context.Cause(ctx)
 	case errors.Is(err, errReaderGone):
 		return err
+	case tooLarge != nil:
+		return streamTooLarge(tooLarge)
+	case errors.Is(err, changes.ErrBusy):
+		return busy("other streams with values, deltas or snapshot are using the changes-memory: try again, close one, or raise it with `redoubt server set --changes-memory`")
 	case errors.Is(err, changes.ErrOptions), errors.Is(err, logread.ErrBeyond):
 		return malformed("%v", err)
 	case errors.Is(err, changes.ErrGone), errors.Is(err, changes.ErrOtherLog):
@@ -108,8 +112,8 @@ func (a *API) recheck(ctx context.Context, r *request, was *wire.Resource[spec.C
 		return fmt.Errorf("cluster %s was deleted: %w", was.Spec.Name, store.ErrNotFound)
 	case err != nil:
 		return busy("the cluster cannot be read right now: reconnect and resume from the last position")
-	case is.Spec.KMSKeyARN != was.Spec.KMSKeyARN, is.Spec.NodeMemory > was.Spec.NodeMemory:
-		return busy("the cluster's encryption key or memory has changed: reconnect and resume from the last position")
+	case is.Spec.KMSKeyARN != was.Spec.KMSKeyARN:
+		return busy("the cluster's encryption key has changed: reconnect and resume from the last position")
 	}
 	return nil
 }

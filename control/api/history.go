@@ -51,7 +51,7 @@ func (a *API) keyHistory(r *request, c *wire.Resource[spec.Cluster]) (reply, err
 	}
 	return reply{stream: func(ctx context.Context) error {
 		var last wire.StreamNote
-		out, err := a.streamLines(ctx, r, a.historyRoute(), c, 0, func(ctx context.Context, out *lines, begin func()) (err error) {
+		out, err := a.streamLines(ctx, r, a.historyRoute(), c, func(ctx context.Context, out *lines, begin func()) (err error) {
 			last, err = a.searchHistory(ctx, c, q, out, begin)
 			return err
 		})

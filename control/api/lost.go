@@ -46,7 +46,7 @@ func (a *API) lostWrites(r *request, c *wire.Resource[spec.Cluster]) (reply, err
 	}
 	return reply{stream: func(ctx context.Context) error {
 		var report *changes.LostReport
-		out, err := a.streamLines(ctx, r, a.lostWritesRoute(), c, 0, func(ctx context.Context, out *lines, begin func()) (err error) {
+		out, err := a.streamLines(ctx, r, a.lostWritesRoute(), c, func(ctx context.Context, out *lines, begin func()) (err error) {
 			o.Progress = func(string) { begin() }
 			report, err = a.lost.Lost(ctx, c.Spec.Name, masterKeys(c), promotion, o, func(change *changes.Change) error {
 				begin()

@@ -609,9 +609,9 @@ paths:
         | limit | behaviour |
         |---|---|
         | Token | Checked every second. The stream ends if the token expires, is revoked, or cannot be checked within 15 seconds |
-        | Cluster | The stream ends if the cluster is deleted, or its encryption key changes, or its memory grows |
+        | Cluster | The stream ends if the cluster is deleted, or its encryption key changes |
         | Streams | 16 per control plane and 4 per token; further requests get 503 |
-        | Memory | `values`, `deltas` and `snapshot` load the cluster's data into the control plane. Each such stream counts the cluster's `node_memory` against `redoubt control --changes-memory` (default 1GiB): 413 if it can never fit, 503 while other streams use the memory |
+        | Memory | `values` and `deltas` hold the selected keys in the control plane, and `snapshot` takes a fixed amount. These count against `redoubt control --changes-memory` (default 1GiB): 413 if the stream exceeds it alone, 503 while other streams use the memory. A stream that outgrows it ends with the same problem and a position to resume from |
         | Slow clients | Nothing is buffered. A client that reads less than 128 KiB in 30 seconds is disconnected |
       parameters:
         - {name: from, in: query, description: "Where to start: `now`, `oldest`, a position to resume from, a log sequence number, or a time", schema: {type: string, default: now}}
@@ -963,7 +963,7 @@ components:
         | `/problems/phase` | 409 | The current phase of the cluster, import or restore does not allow the request |
         | `/problems/unfinished` | 409 | Another restore must be resumed or canceled first |
         | `/problems/gone` | 410 | The position is not in the log, or the cursor is no longer valid |
-        | `/problems/too-large` | 413 | The body is too large, the cluster's data does not fit in `--changes-memory`, or a restore lacks temporary disk space |
+        | `/problems/too-large` | 413 | The body is too large, a stream's keys do not fit in `--changes-memory`, or a restore lacks temporary disk space |
         | `/problems/media-type` | 415 | The body is not JSON |
         | `/problems/invalid` | 422 | Field values are invalid; see `errors` |
         | `/problems/version-required` | 428 | The change does not say which version it is based on |

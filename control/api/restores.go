@@ -69,7 +69,7 @@ func (a *API) planRestore(r *request, c *wire.Resource[spec.Cluster], body field
 	r.changes(nil, in)
 	return reply{stream: func(ctx context.Context) error {
 		var last wire.StreamNote
-		out, err := a.streamLines(ctx, r, a.planRestoreRoute(), c, 0, func(ctx context.Context, out *lines, begin func()) error {
+		out, err := a.streamLines(ctx, r, a.planRestoreRoute(), c, func(ctx context.Context, out *lines, begin func()) error {
 			reported := time.Now()
 			plan, err := a.restores.Plan(ctx, restoreTarget(c), r.by(), in, func(phase string, done, total int64) {
 				if time.Since(reported) >= progressEvery {

@@ -135,6 +135,7 @@ func (r *Reader) Changes(ctx context.Context, cluster string, keys []string, o c
 		return err
 	}
 	defer store.Close()
+	o.TempDir = r.w.cfg.TempDir
 	stream, err := changes.NewSource(r.w.history(cluster, store, ring), firstShard).Open(ctx, o)
 	if err != nil {
 		return err

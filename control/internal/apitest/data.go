@@ -3,6 +3,7 @@ package apitest
 import (
 	"context"
 	"errors"
+	"slices"
 	"strings"
 	"time"
 
@@ -33,9 +34,22 @@ func (data) CheckFiles(_ context.Context, uris []string) (refused, missing spec.
 	return refused, nil, nil
 }
 
+// Changes lacks memory for some patterns: "large" and "crowded" at once, and "growing" after its change.
 func (data) Changes(ctx context.Context, _ string, _ []string, o changes.Options, deliver func(changes.Batch) error) error {
+	tooLarge := &changes.TooLargeError{Size: 7 << 28, Limit: 1 << 30}
+	switch {
+	case o.Budget == nil:
+		return errors.New("the stream has no memory budget")
+	case slices.Contains(o.Match, "large"):
+		return tooLarge
+	case slices.Contains(o.Match, "crowded"):
+		return changes.ErrBusy
+	}
 	if err := deliver(changes.Batch{Changes: []changes.Change{{Seq: 1}}}); err != nil || o.Once {
 		return err
+	}
+	if slices.Contains(o.Match, "growing") {
+		return tooLarge
 	}
 	<-ctx.Done()
 	return ctx.Err()

@@ -16,6 +16,17 @@
 // looks up only the elements that the effect names, before and after. If the lengths do not add up, or the
 // effect is unknown, it sends the whole value.
 //
+// # Memory
+//
+// A snapshot is built and sorted in temporary files. Values and deltas hold the selected keys in a logslice.Subset.
+// Before an entry that computes one of them from other keys, or swaps in another database, the reader borrows those: it
+// rebuilds them from storage as of the previous entry, with those that the next entries will need.
+//
+// A [Budget] is charged for what a stream holds. Keys that may be many are rebuilt on disk first, so a stream is refused
+// before it loads them. One that outgrows the Budget drops what it has borrowed, and otherwise ends between two changes.
+//
+// # History
+//
 // A key's history reads only the segments whose filter may contain the key. In a sharded cluster, it orders
 // the shards' parts by the slot's generation.
 package changes

@@ -73,7 +73,7 @@ func unchanged(*Edit, keyspace.Ref) bool { return true }
 // differ applies effects to a keyspace and describes what they did.
 type differ struct {
 	data   *keyspace.Keyspace
-	replay *command.Replayer
+	replay interface{ Apply([]wal.Effect) error }
 	filter filter
 }
 
@@ -94,7 +94,7 @@ func (d differ) apply(f wal.Effect, keys []KeyName) ([]Delta, error) {
 	}
 	var existing, deleted []Delta
 	for i, key := range keys {
-		after, ok := d.data.DB(key.DB).Lookup(key.Key)
+		after, ok := lookup(d.data, key)
 		if !ok {
 			deleted = append(deleted, Delta{DB: key.DB, Key: key.Key, Type: "none"})
 			continue
@@ -111,7 +111,7 @@ func (d differ) apply(f wal.Effect, keys []KeyName) ([]Delta, error) {
 // prepare notes what the delta of a key needs from before the effect. An effect that it does not know is taken to
 // replace the value, which is always correct.
 func (d differ) prepare(cmd *command.Command, f wal.Effect, key KeyName) diff {
-	before, exists := d.data.DB(key.DB).Lookup(key.Key)
+	before, exists := lookup(d.data, key)
 	switch cmd.Name {
 	case "pexpireat", "persist":
 		return unchanged

@@ -169,12 +169,13 @@ func (m mirror) apply(t *testing.T, text []byte) {
 func mirrorOf(t *testing.T, ks *keyspace.Keyspace, f filter) mirror {
 	m := mirror{}
 	for db := range ks.NumDBs() {
-		for _, ref := range sorted(ks.DB(db)) {
-			if v := (Value{DB: db, Key: clone(ref.Key())}); f.wantsDB(db) && f.wantsKey(v.Key) {
-				v.fill(ks, 1<<30)
+		ks.DB(db).Each(func(key []byte, ref keyspace.Ref) bool {
+			if v := (Value{DB: db, Key: clone(key)}); f.wantsDB(db) && f.wantsKey(v.Key) {
+				v.describe(ref, 1<<30)
 				m.apply(t, JSON(v))
 			}
-		}
+			return true
+		})
 	}
 	return m
 }

@@ -1,7 +1,6 @@
 package changes
 
 import (
-	"bytes"
 	"context"
 	"maps"
 	"slices"
@@ -20,25 +19,24 @@ func (s *Stream) existing(ctx context.Context, out *batcher) error {
 	cursor.at.Done = 0
 	for _, shard := range slices.Sorted(maps.Keys(s.from)) {
 		r := s.readers[shard]
-		if r.start.Entry.Seq == 0 || r.finished {
+		if !r.inSnapshot() {
 			continue
 		}
-		if err := r.load(ctx); err != nil {
+		if err := r.stage(ctx, true); err != nil {
 			return s.explain(ctx, r, err, true)
 		}
 		if s.layout.Sharded() {
 			cursor.shard = &shard
 		}
-		if st := r.data.Ownership(); st == nil || !st.Owned().Empty() {
+		if st := r.staged.ownership; st == nil || !st.Owned().Empty() {
 			if err := r.addExisting(ctx, out, cursor, libraries); err != nil {
 				return err
 			}
 			libraries = false
 		}
-		if !s.o.keepsData() {
-			r.release()
-		}
+		r.unstage()
 	}
+	s.snapshotWork.release()
 	out.To = Position{Entry: s.start.Entry, Shards: s.start.Shards}
 	return out.flush()
 }
@@ -50,67 +48,50 @@ type snapshotCursor struct {
 	shard *int // for Change.Shard
 }
 
-// addExisting adds the data of the reader's shard.
+// addExisting adds the staged data of the reader's shard.
 func (r *shardReader) addExisting(ctx context.Context, out *batcher, cursor *snapshotCursor, libraries bool) error {
-	at, now := &cursor.at, time.Now().UTC().Truncate(time.Millisecond)
-	due := func() bool {
-		at.Done++
-		return at.Done > cursor.done
-	}
+	data, at, now := r.staged.onDisk, &cursor.at, time.Now().UTC().Truncate(time.Millisecond)
 	add := func(effects []Effect, values []Value) error {
 		return out.add(ctx, Change{Position: *at, Shard: cursor.shard, Seq: r.base.Seq, Index: at.Done - 1, Time: now, Cause: CauseSnapshot, Effects: effects, Values: values})
 	}
-	for _, code := range r.data.Libraries().All() {
-		if !libraries || !due() || !r.filter.wantsLibraries() {
+	for _, code := range data.State.Libraries().All() {
+		if !libraries {
+			break
+		}
+		at.Done++
+		if at.Done <= cursor.done || !r.filter.wantsLibraries() {
 			continue
 		}
 		if err := add([]Effect{{Keys: []Bytes{}, Command: []Bytes{Bytes("FUNCTION"), Bytes("LOAD"), Bytes(code)}}}, nil); err != nil {
 			return err
 		}
 	}
+
 	var scratch differ
 	if r.o.Deltas {
-		scratch.data = keyspace.New(keyspace.Config{Databases: r.data.NumDBs()})
+		scratch.data = keyspace.New(keyspace.Config{Grows: true})
 		defer scratch.data.Close()
 		scratch.replay = command.NewReplayer(table(), scratch.data, nil)
 	}
-	for n := range r.data.NumDBs() {
-		if !r.filter.wantsDB(n) {
-			at.Done += r.data.DB(n).Len()
-			continue
+	before := at.Done
+	err := data.Each(ctx, cursor.done-before, func(rank, db int, ref keyspace.Ref) error {
+		effects, err := recreate(db, ref)
+		if err == nil && r.o.Deltas {
+			err = scratch.rebuild(effects)
 		}
-		for _, ref := range sorted(r.data.DB(n)) {
-			if !due() || !r.filter.wantsKey(ref.Key()) {
-				continue
-			}
-			effects, err := recreate(n, ref)
-			if err == nil && r.o.Deltas {
-				err = scratch.rebuild(effects)
-			}
-			if err != nil {
-				return err
-			}
-			var values []Value
-			if r.o.Values {
-				values = []Value{{DB: n, Key: effects[0].Keys[0], Effect: len(effects) - 1}}
-				values[0].fill(r.data, r.o.MaxValue)
-			}
-			if err := add(effects, values); err != nil {
-				return err
-			}
+		if err != nil {
+			return err
 		}
-	}
-	return nil
-}
-
-func sorted(db *keyspace.DB) []keyspace.Ref {
-	refs := make([]keyspace.Ref, 0, db.Len())
-	db.Each(func(_ []byte, ref keyspace.Ref) bool {
-		refs = append(refs, ref)
-		return true
+		var values []Value
+		if r.o.Values {
+			values = []Value{{DB: db, Key: effects[0].Keys[0], Effect: len(effects) - 1}}
+			values[0].describe(ref, r.o.MaxValue)
+		}
+		at.Done = before + rank + 1
+		return add(effects, values)
 	})
-	slices.SortFunc(refs, func(a, b keyspace.Ref) int { return bytes.Compare(a.Key(), b.Key()) })
-	return refs
+	at.Done = before + data.Keys
+	return err
 }
 
 // recreate returns the effects that make a key where there is none.

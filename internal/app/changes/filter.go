@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/internal/base/printable"
+	"github.com/redoubtdb/redoubt/internal/storage/logslice"
 	"github.com/redoubtdb/redoubt/node/command"
 	"github.com/redoubtdb/redoubt/wal"
 )
@@ -83,6 +84,8 @@ func newFilter(o Options) filter {
 func (f filter) wantsDB(db int) bool      { return len(f.dbs) == 0 || slices.Contains(f.dbs, db) }
 func (f filter) wantsKey(key []byte) bool { return f.match == nil || f.match(key) }
 func (f filter) wantsLibraries() bool     { return f.match == nil && len(f.dbs) == 0 }
+
+func (f filter) selector() logslice.Selector { return logslice.Selector{Match: f.match, DBs: f.dbs} }
 
 func (f filter) wants(args [][]byte, r reach) bool {
 	switch {

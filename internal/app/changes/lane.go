@@ -3,13 +3,10 @@ package changes
 import (
 	"context"
 	"errors"
-	"time"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
-	"github.com/redoubtdb/redoubt/internal/base/backoff"
 	"github.com/redoubtdb/redoubt/internal/slot"
 	"github.com/redoubtdb/redoubt/internal/slot/migration"
-	"github.com/redoubtdb/redoubt/internal/storage/logread"
 	"github.com/redoubtdb/redoubt/node/command"
 	"github.com/redoubtdb/redoubt/wal"
 )
@@ -25,21 +22,6 @@ type lane struct {
 	owned   *slot.Set // as far as the log was read; nil: not known yet
 }
 
-// retry waits out outages, and the start of a new shard's nodes.
-func (l *lane) retry(ctx context.Context, try func(context.Context) error) error {
-	for wait := (backoff.Backoff{Most: 10 * time.Second}); ; {
-		err := try(ctx)
-		starting := errors.Is(err, etcdfence.ErrNotInitialized) && l.start == Position{}
-		if err == nil || l.o.Once || ctx.Err() != nil || isGone(err) || errors.Is(err, ErrOtherLog) || errors.Is(err, command.ErrBadEffect) || logread.Lasting(err) && !starting {
-			return err
-		}
-		l.source.cluster.Logger.Warn("cannot read a shard, retrying", "shard", l.entry.Number, "err", err)
-		if err := backoff.Sleep(ctx, wait.Next()); err != nil {
-			return err
-		}
-	}
-}
-
 // run sends the shard's entries. With Options.Once it ends early at an entry that depends on one beyond the stream's end.
 func (l *lane) run(ctx context.Context) error {
 	if l.o.Once {
@@ -52,11 +34,11 @@ func (l *lane) run(ctx context.Context) error {
 }
 
 func (l *lane) sendAll(ctx context.Context) (err error) {
+	l.o.Progress = func(string) {} // the caller's is for one goroutine
 	if !l.opened && !l.o.Once {
-		l.o.Progress = func(string) {} // the caller's is for one goroutine
-		err = l.retry(ctx, func(ctx context.Context) error { return l.open(ctx, true) })
+		err = l.retry(ctx, l.openAndLoad)
 	}
-	if !l.opened {
+	if err != nil || !l.opened {
 		return err
 	}
 	if l.sent.advance(l.entry.Number, l.base); l.finished {
@@ -74,6 +56,17 @@ func (l *lane) sendAll(ctx context.Context) (err error) {
 			return err
 		}
 	}
+}
+
+func (l *lane) openAndLoad(ctx context.Context) error {
+	l.release() // of an earlier attempt
+	if err := l.open(ctx, true); err != nil {
+		return err
+	}
+	if err := l.stage(ctx, false); err != nil {
+		return err
+	}
+	return l.load(ctx, false)
 }
 
 // relocate looks up the shard's etcd again, and reports whether the log is there. Retiring an etcd moves the logs of

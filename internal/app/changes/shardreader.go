@@ -2,31 +2,36 @@ package changes
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"time"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
+	"github.com/redoubtdb/redoubt/internal/base/backoff"
 	"github.com/redoubtdb/redoubt/internal/slot/migration"
 	"github.com/redoubtdb/redoubt/internal/storage/logread"
+	"github.com/redoubtdb/redoubt/internal/storage/logslice"
 	"github.com/redoubtdb/redoubt/node/command"
-	"github.com/redoubtdb/redoubt/node/keyspace"
+	"github.com/redoubtdb/redoubt/snapshot"
 	"github.com/redoubtdb/redoubt/wal"
 )
 
 // shardReader turns one shard's log into changes, with positions in that log. It belongs to one goroutine at a time.
 type shardReader struct {
-	source *Source
-	entry  etcdfence.ShardEntry
-	o      Options
-	filter filter
-	start  Position
+	source  *Source
+	entry   etcdfence.ShardEntry
+	o       Options
+	filter  filter
+	start   Position
+	account *account
 
 	log      shardLog
 	opened   bool
-	finished bool               // the shard was removed, and the start is at the end of its log
-	base     wal.Position       // of the last entry that was read or left out
-	tail     uint64             // when it was opened
-	data     *keyspace.Keyspace // at base; nil unless it is needed
-	replay   *command.Replayer
+	finished bool         // the shard was removed, and the start is at the end of its log
+	base     wal.Position // of the last entry that was read or left out
+	tail     uint64       // when it was opened
+	staged   *fetched     // the selected keys at the start, until they are loaded and the snapshot is delivered
+	held     *heldKeys    // at base; nil unless the options keep data
 }
 
 // receiver takes what a shardReader reads. An error ends the reading.
@@ -40,7 +45,7 @@ type receiver interface {
 	idle(ctx context.Context) error
 }
 
-// open finds the end of the log, and loads the data if the options keep it. With verify, it checks the start against the log.
+// open finds the end of the log. With verify, it checks the start against the log.
 func (r *shardReader) open(ctx context.Context, verify bool) (err error) {
 	if r.log, err = r.source.logOf(ctx, &r.entry); err != nil {
 		return err
@@ -57,38 +62,87 @@ func (r *shardReader) open(ctx context.Context, verify bool) (err error) {
 		}
 	}
 	r.tail, r.finished = state.Tail, removed && r.base.Seq >= state.Tail
-	// Only a standalone shard's start is within a snapshot. Several shards are loaded for one in turn, to save memory.
-	if (r.o.keepsData() || r.start.Snapshot) && !r.finished {
-		err = r.load(ctx)
+	r.opened = true
+	return nil
+}
+
+// inSnapshot reports whether a snapshot at the start has anything of this shard.
+func (r *shardReader) inSnapshot() bool { return r.opened && !r.finished && r.start.Entry.Seq > 0 }
+
+// stage rebuilds the selected keys at the start: for a snapshot, or else if the options keep them.
+func (r *shardReader) stage(ctx context.Context, forSnapshot bool) (err error) {
+	forSnapshot = forSnapshot && r.inSnapshot()
+	if r.staged != nil || !r.opened || r.finished || !forSnapshot && !r.o.keepsData() {
+		return nil
 	}
-	r.opened = err == nil
+
+	r.o.Progress(fmt.Sprintf("loading the data as of entry %d", r.base.Seq))
+	switch selected := r.filter.selector(); {
+	case forSnapshot:
+		r.staged, err = r.fetchToDisk(ctx, selected.Set(), true)
+	case selected.All() && r.o.Budget == nil:
+		r.staged, err = r.fetchAll(ctx)
+	default:
+		r.staged, err = r.fetch(ctx, selected.Set())
+	}
 	return err
 }
 
-// load reads the data at the base, unless the reader has it.
-func (r *shardReader) load(ctx context.Context) error {
-	if r.data != nil {
+// load takes the staged keys into memory, if the options keep them. They stay staged for a snapshot.
+func (r *shardReader) load(ctx context.Context, forSnapshot bool) error {
+	if r.staged == nil || !r.o.keepsData() {
 		return nil
 	}
-	r.o.Progress(fmt.Sprintf("loading the data as of entry %d", r.base.Seq))
-	loaded, err := r.log.Load(ctx, r.base.Seq)
+	ks, err := r.staged.load(ctx)
 	if err != nil {
 		return err
 	}
-	if loaded.Position != r.base {
-		loaded.Keyspace.Close()
-		return fmt.Errorf("the snapshot at %v is %w, which has %v: see `redoubt wal verify`", loaded.Position, ErrOtherLog, r.base)
+
+	// The charge passes from the staged keys to the held ones.
+	r.held = &heldKeys{Subset: logslice.NewSubset(r.filter.selector(), ks, r.staged.ownership), share: r.staged.share, ahead: maxLinksAhead(r.o.Budget)}
+	r.staged.share.bytes = 0
+	if !forSnapshot || !r.inSnapshot() {
+		r.unstage()
 	}
-	r.data, r.replay = loaded.Keyspace, command.NewReplayer(table(), loaded.Keyspace, nil)
-	return nil
+	return r.held.charge()
+}
+
+func (r *shardReader) unstage() {
+	if r.staged != nil {
+		r.staged.close()
+		r.staged = nil
+	}
 }
 
 // release frees the data.
 func (r *shardReader) release() {
-	if r.data != nil {
-		r.data.Close()
-		r.data, r.replay = nil, nil
+	r.unstage()
+	if r.held != nil {
+		r.held.close()
+		r.held = nil
 	}
+}
+
+// retry waits out outages, and the start of a new shard's nodes.
+func (r *shardReader) retry(ctx context.Context, try func(context.Context) error) error {
+	for wait := (backoff.Backoff{Most: 10 * time.Second}); ; {
+		err := try(ctx)
+		starting := errors.Is(err, etcdfence.ErrNotInitialized) && r.start == Position{}
+		if err == nil || r.o.Once || ctx.Err() != nil || isLasting(err) && !starting {
+			return err
+		}
+		r.source.cluster.Logger.Warn("cannot read a shard, retrying", "shard", r.entry.Number, "err", err)
+		if err := backoff.Sleep(ctx, wait.Next()); err != nil {
+			return err
+		}
+	}
+}
+
+// isLasting reports whether an error ends a stream.
+func isLasting(err error) bool {
+	_, otherHistory := errors.AsType[*snapshot.HistoryError](err)
+	return otherHistory || isGone(err) || isOverBudget(err) || logread.Lasting(err) ||
+		errors.Is(err, ErrOtherLog) || errors.Is(err, etcdfence.ErrSharded) || errors.Is(err, command.ErrBadEffect) || errors.Is(err, snapshot.ErrNewerFormat)
 }
 
 // follows reports whether read waits for new entries. Otherwise it ends at the tail.
@@ -100,6 +154,9 @@ func (r *shardReader) follows() bool {
 // read passes the entries after the base to a receiver.
 func (r *shardReader) read(ctx context.Context, to receiver) error {
 	entry := func(e *wal.Entry, _ logread.Place) error {
+		if err := r.borrowFor(ctx, e, to); err != nil {
+			return err
+		}
 		err := eachUnit(e, func(u unit) error { return r.unit(ctx, u, to) })
 		if err == nil {
 			r.base = e.Position()
@@ -135,7 +192,7 @@ func (r *shardReader) change(u unit) (Change, error) {
 	case r.o.Values:
 		return r.apply(u)
 	case r.o.Deltas:
-		return differ{r.data, r.replay, r.filter}.change(u)
+		return differ{r.held.Keyspace(), r.held, r.filter}.change(u)
 	}
 	return r.filter.change(u, nil)
 }
@@ -159,11 +216,11 @@ func (r *shardReader) apply(u unit) (Change, error) {
 	if err != nil {
 		return c, err
 	}
-	if err := r.replay.Apply(u.effects); err != nil {
+	if err := r.held.Apply(u.effects); err != nil {
 		return c, fmt.Errorf("apply entry %d: %w", c.Seq, err)
 	}
 	for i := range values {
-		values[i].fill(r.data, r.o.MaxValue)
+		values[i].fill(r.held.Keyspace(), r.o.MaxValue)
 	}
 	c.Values = values
 	return c, nil

@@ -59,9 +59,9 @@ type Options struct {
 	From  Start
 	Match []string // patterns as of KEYS, of which a key must match one; none: all keys
 	DBs   []int    // none: all
-	// Values adds what keys hold after each change. The shard's data is kept in memory for that.
+	// Values adds what keys hold after each change. The selected keys are kept in memory for that.
 	Values bool
-	// Deltas adds to each effect the parts of keys that it changed. It keeps the data in memory too, and excludes Values.
+	// Deltas adds to each effect the parts of keys that it changed. It keeps them in memory too, and excludes Values.
 	Deltas bool
 	// MaxValue is the memory in bytes beyond which a key's value is left out: a large hash would be repeated for each
 	// of its fields.
@@ -70,14 +70,18 @@ type Options struct {
 	Snapshot bool
 	// Once ends the stream where the log ends when it is opened.
 	Once bool
+	// Budget limits the memory for Values, Deltas and Snapshot. May be nil.
+	Budget *Budget
+	// TempDir is where keys are sorted for a snapshot, or measured for the Budget; "" is the system's.
+	TempDir string
 	// Progress is told what opening the stream is busy with. May be nil.
 	Progress func(text string)
 }
 
-// keepsData reports whether the stream maintains a copy of the shard's data for as long as it runs.
+// keepsData reports whether the stream maintains a copy of the selected keys for as long as it runs.
 func (o Options) keepsData() bool { return o.Values || o.Deltas }
 
-// LoadsData reports whether the options need the shard's data in memory. So does a Position within a snapshot.
+// LoadsData reports whether the options need the shard's data, not only its log. So does a Position within a snapshot.
 func (o Options) LoadsData() bool { return o.keepsData() || o.Snapshot }
 
 // Check returns ErrOptions for what Open would refuse of any log.

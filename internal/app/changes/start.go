@@ -12,6 +12,7 @@ import (
 	"github.com/redoubtdb/redoubt/internal/storage/clusterlog"
 	"github.com/redoubtdb/redoubt/internal/storage/logread"
 	"github.com/redoubtdb/redoubt/s3segments"
+	"github.com/redoubtdb/redoubt/snapshot"
 	"github.com/redoubtdb/redoubt/wal"
 )
 
@@ -160,5 +161,5 @@ func (s shardLog) explainGone(ctx context.Context, err error, withData bool) err
 }
 
 func isGone(err error) bool {
-	return errors.Is(err, s3segments.ErrMissing) || errors.Is(err, s3segments.ErrNotFound)
+	return errors.Is(err, s3segments.ErrMissing) || errors.Is(err, s3segments.ErrNotFound) || errors.Is(err, snapshot.ErrOutOfReach)
 }

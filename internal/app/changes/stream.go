@@ -5,6 +5,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/slot/migration"
@@ -20,11 +22,15 @@ type Stream struct {
 	start   Position
 	from    vector // where the readers start
 	readers map[int]*shardReader
+
+	account *account
+	// snapshotWork is the charge for building and sorting the snapshot, one shard at a time, until it is delivered.
+	snapshotWork share
 }
 
 // Open finds where a stream begins, and loads the data if the stream needs it.
 //
-// Errors: ErrOptions, ErrGone, ErrOtherLog, logread.ErrBeyond, etcdfence.ErrNotInitialized, those of storage.
+// Errors: ErrOptions, ErrGone, ErrOtherLog, *TooLargeError, ErrBusy, logread.ErrBeyond, etcdfence.ErrNotInitialized, those of storage.
 func (s *Source) Open(ctx context.Context, o Options) (_ *Stream, err error) {
 	if err := o.Check(); err != nil {
 		return nil, err
@@ -35,7 +41,8 @@ func (s *Source) Open(ctx context.Context, o Options) (_ *Stream, err error) {
 	if o.Progress == nil {
 		o.Progress = func(string) {}
 	}
-	st := &Stream{source: s, o: o, readers: map[int]*shardReader{}}
+	st := &Stream{source: s, o: o, readers: map[int]*shardReader{}, account: newAccount(o.Budget)}
+	st.snapshotWork.account = st.account
 	if st.layout, err = s.layout(ctx); err != nil {
 		return nil, err
 	}
@@ -48,7 +55,11 @@ func (s *Source) Open(ctx context.Context, o Options) (_ *Stream, err error) {
 			return nil, err
 		}
 	}
-	if err := st.openReaders(ctx, o.From.after != nil); err != nil {
+	err = st.openReaders(ctx, o.From.after != nil)
+	if err == nil {
+		err = st.loadData(ctx, st.start.Snapshot)
+	}
+	if err != nil {
 		st.Close()
 		return nil, err
 	}
@@ -73,8 +84,47 @@ func (s *Stream) openReaders(ctx context.Context, verify bool) error {
 	return nil
 }
 
+// loadData loads the keys that the stream holds. It measures all shards first, so a stream that does not fit is
+// refused with its whole size, before it takes the memory.
+func (s *Stream) loadData(ctx context.Context, forSnapshot bool) error {
+	if forSnapshot {
+		if err := s.snapshotWork.set(s.o.Budget.workMemory()); err != nil {
+			return err
+		}
+	}
+	if s.layout.Sharded() && !s.o.keepsData() {
+		// A snapshot builds each shard in its turn, so that one is on disk at a time.
+		return nil
+	}
+
+	shards := slices.Sorted(maps.Keys(s.readers))
+	var size int64
+	for _, shard := range shards {
+		r := s.readers[shard]
+		if err := r.stage(ctx, forSnapshot); err != nil {
+			return s.explain(ctx, r, err, true)
+		}
+		if r.staged != nil && s.o.keepsData() {
+			size += r.staged.unloaded()
+		}
+	}
+
+	all := share{account: s.account}
+	if err := all.set(size); err != nil {
+		return err
+	}
+	all.release() // each reader takes its own part
+	for _, shard := range shards {
+		r := s.readers[shard]
+		if err := r.load(ctx, forSnapshot); err != nil {
+			return s.explain(ctx, r, err, true)
+		}
+	}
+	return nil
+}
+
 func (s *Stream) addReader(entry etcdfence.ShardEntry) *shardReader {
-	r := &shardReader{source: s.source, entry: entry, o: s.o, filter: newFilter(s.o), start: s.from[entry.Number]}
+	r := &shardReader{source: s.source, entry: entry, o: s.o, filter: newFilter(s.o), start: s.from[entry.Number], account: s.account}
 	s.readers[entry.Number] = r
 	return r
 }
@@ -93,16 +143,20 @@ func (s *Stream) explain(ctx context.Context, r *shardReader, err error, withDat
 // Position is where the stream begins.
 func (s *Stream) Position() Position { return s.start }
 
-// Close frees the data's memory.
+// Close frees the data's memory and temporary files.
 func (s *Stream) Close() {
 	for _, r := range s.readers {
 		r.release()
 	}
 	clear(s.readers)
+	s.snapshotWork.release()
 }
 
 // Run delivers the stream, once, until ctx ends or deliver fails. The first batch is empty and comes at once. deliver
-// may take any time and keep what it is given. Errors: ErrGone when clean-up overtakes the reader, and those of logread.Log.Follow.
+// may take any time and keep what it is given.
+//
+// Errors: ErrGone when clean-up overtakes the reader, and those of logread.Log.Follow. *TooLargeError or ErrBusy when
+// the stream outgrows its Budget: it has then delivered the changes before the one that did not fit.
 func (s *Stream) Run(ctx context.Context, deliver func(Batch) error) error {
 	out := &batcher{Batch: Batch{From: s.start, To: s.start}, deliver: deliver}
 	if err := deliver(out.Batch); err != nil {
@@ -140,6 +194,9 @@ func (s *Stream) continueSharded(ctx context.Context, out *batcher, why error) (
 	s.from = out.To.vector()
 	if s.o.Once { // otherwise the merge opens them, and waits out outages
 		if err := s.openReaders(ctx, true); err != nil {
+			return err
+		}
+		if err := s.loadData(ctx, false); err != nil {
 			return err
 		}
 	}

@@ -24,15 +24,28 @@ type Value struct {
 
 // fill looks the key up. One whose time has come is there until the log deletes it.
 func (v *Value) fill(ks *keyspace.Keyspace, most int64) {
-	ref, ok := ks.DB(v.DB).Lookup(v.Key)
+	ref, ok := lookup(ks, KeyName{v.DB, v.Key})
 	if !ok {
 		v.Type = "none"
 		return
 	}
+	v.describe(ref, most)
+}
+
+// describe sets what a key holds.
+func (v *Value) describe(ref keyspace.Ref, most int64) {
 	v.Type, v.ExpiresAt = ref.Type().String(), max(ref.ExpireAt(), 0)
 	if v.TooLarge = ref.MemoryUsed() > most; !v.TooLarge {
 		v.Value, v.FieldsExpireAt = datatype.JSON(ref), datatype.ExpiriesJSON(datatype.FieldExpiries(ref))
 	}
+}
+
+// lookup finds a key, also of a database that the keyspace has not had yet.
+func lookup(ks *keyspace.Keyspace, key KeyName) (keyspace.Ref, bool) {
+	if !ks.Has(key.DB) {
+		return keyspace.Ref{}, false
+	}
+	return ks.DB(key.DB).Lookup(key.Key)
 }
 
 func clone(b []byte) Bytes { return bytes.Clone(b) }

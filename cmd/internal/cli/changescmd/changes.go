@@ -54,7 +54,9 @@ to the first run.
 
 --deltas adds the fields, elements or bytes that each command changed. --values instead
 repeats the whole value of a key at every change, so use it only for small values. Both
-flags, and --snapshot, load the shard's data into the memory of this process.
+flags keep the keys that --match and --db select in memory. --snapshot sorts the keys in
+temporary files instead. With a token or on a server, the control plane does this work,
+within its --changes-memory.
 
 In a sharded cluster, the command reads all shards and keeps each key's changes in order
 while slots move. --from then takes now, a time or a position, and oldest as long as no

@@ -33,7 +33,7 @@ func (o *accessOptions) addFlags(set *pflag.FlagSet) {
 	set.StringVar(&o.oidcFile, "oidc-file", "", "YAML file with the OpenID Connect identities that may use the API")
 	set.StringSliceVar(&o.proxies, "trusted-proxies", nil, "addresses or networks of HTTP proxies whose X-Forwarded-For header is trusted, such as 10.0.0.0/24")
 	o.ChangesMemory = api.DefaultChangesMemory
-	set.Var(&o.ChangesMemory, "changes-memory", "memory budget for API change streams that include values or a snapshot; each stream counts as its cluster's node_memory")
+	set.Var(&o.ChangesMemory, "changes-memory", "memory budget for API change streams that include values, deltas or a snapshot; each stream counts for the keys that it holds")
 	o.audit.AddFlags(set)
 }
 
