@@ -14,7 +14,7 @@ import (
 )
 
 // latest is the release whose programs and exports `make ci` checks.
-const latest = "f1b846c"
+const latest = "a8fce82"
 
 // latestOrAll runs a subtest for each release. Those before the latest are exhaustive.
 func latestOrAll(t *testing.T, test func(*testing.T, *Release)) {

@@ -57,7 +57,7 @@ func TestStoreThatLosesRacesIsRefused(t *testing.T) {
 // The bucket allows so few versions that the heartbeat moves to another key within a minute.
 func TestHeartbeatOutlastsALimitOnVersions(t *testing.T) {
 	testenv.Exhaustive(t)
-	step, s3, previous, current := steps(t), stores.StartVersityGW(t), testenv.Previous(t), testenv.Redoubt(t)
+	step, s3, previous, current := steps(t), stores.StartVersityGW(t), testenv.BeforeRollingKeys(t), testenv.Redoubt(t)
 	versions := &badobjects.Versions{Next: http.DefaultTransport, Limit: 10}
 	a := newMachine(t, "a", previous)
 	a.Start(a.InitArgs(s3, "--store-endpoint", bucketThrough(t, s3, versions.RoundTrip))...).AwaitReady()

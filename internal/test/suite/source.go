@@ -21,7 +21,7 @@ type test struct {
 
 // The functions of package testenv that make a test or a subtest long, and those that mark a threshold.
 var (
-	longMarks      = []string{"Exhaustive", "RedoubtWithTags", "BeforeResumption", "BeforeFinalization"}
+	longMarks      = []string{"Exhaustive", "RedoubtWithTags", "BeforeResumption", "BeforeFinalization", "BeforeRollingKeys"}
 	thresholdMarks = []string{"Measurement", "Measuring"}
 )
 

@@ -14,7 +14,8 @@ const releasedCommit = "76ae56a89769341c0e294e1b5b816d9a66a06711"
 const (
 	beforeResumptionCommit   = "fe63f3abaacdf6a5596ea9445c920425b88fed93"
 	beforeFinalizationCommit = "ae83fa82d48baffec9780383563e8d0b40b1331c"
-	previousCommit           = "f1b846c6602f9e31e0b6efab11aa9144754c5f6d"
+	beforeRollingKeysCommit  = "f1b846c6602f9e31e0b6efab11aa9144754c5f6d"
+	previousCommit           = "a8fce822f817bc16697ffb4f51d7931da86d9c49"
 )
 
 // releasesDir keeps the programs of earlier releases, relative to the module.
@@ -28,7 +29,7 @@ func BuildReleases() error {
 	}
 	commits := []string{releasedCommit, previousCommit}
 	if os.Getenv(TierVar) != CITier {
-		commits = append(commits, beforeResumptionCommit, beforeFinalizationCommit)
+		commits = append(commits, beforeResumptionCommit, beforeFinalizationCommit, beforeRollingKeysCommit)
 	}
 	for _, commit := range commits {
 		if _, err := buildCommit(root, filepath.Join(root, releasesDir), commit); err != nil {
@@ -59,6 +60,14 @@ func BeforeFinalization(t TB) string {
 	t.Helper()
 	Exhaustive(t)
 	return programOf(t, beforeFinalizationCommit)
+}
+
+// BeforeRollingKeys is Released for the last release that overwrote one key in the bucket without end.
+// It makes the test Exhaustive.
+func BeforeRollingKeys(t TB) string {
+	t.Helper()
+	Exhaustive(t)
+	return programOf(t, beforeRollingKeysCommit)
 }
 
 // Previous is Released for the latest release. It changes with every release, so a test must not rely on its faults,
