@@ -116,6 +116,13 @@ func (r *Reader) Saturated() bool {
 	return r.limits.Request < r.limits.QueryBuffer && r.Buffered() >= r.mostBuffer()
 }
 
+// NearLimit reports whether the next Fill could end with ErrQueryBufferLimit.
+func (r *Reader) NearLimit() bool {
+	limit := r.limits.QueryBuffer
+	// Fill leaves a large buffer at no more than four times what waits in it.
+	return r.Buffered() >= limit/4 && max(len(r.buf), r.Needs()) > limit
+}
+
 // Trim gives up a buffer that a large command has left, which would otherwise stay until the next Fill.
 // Arguments that Next has returned are invalid from then on.
 func (r *Reader) Trim() {

@@ -142,7 +142,7 @@ var pathRows = []Row{
 			"If that client pops jobs, push those that it never received again. The [history of the queue's key](change-data-capture.md#show-the-history-of-a-key) shows what was pushed and popped at that time.",
 			"If the limit is `maxmemory-clients`, the client stopped reading for seconds while the clients' memory was full. " +
 				"Look for a paused process or a slow network. If that cannot be avoided, [raise the limit](sizing.md#memory).",
-			"Otherwise the client's unread replies exceeded `client-output-buffer-limit`. Send shorter pipelines, or raise that limit.",
+			"Otherwise the client's unread replies exceeded `client-output-buffer-limit`, or its input `client-query-buffer-limit`. Send shorter pipelines, or raise that limit.",
 			"To keep a job even if its worker fails, take it with `BLMOVE` or `XREADGROUP`, and remove it when it is done.",
 		},
 		Done: "`dropped_write_replies` in the node's `INFO stats` no longer grows. The condition clears " + Span(DroppedReplyShown) + " after the last case, or when the node restarts.",

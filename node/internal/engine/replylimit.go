@@ -79,7 +79,26 @@ func (r *replyRoom) check(out *resp.Writer, wrote bool) error {
 	case hard:
 		return fmt.Errorf("the reply exceeds client-output-buffer-limit (%d bytes)", r.Hard)
 	}
-	return fmt.Errorf("the reply exceeds the %d bytes that maxmemory-clients allows", r.Largest)
+	return errReplyTooLarge(r.Largest)
+}
+
+func errReplyTooLarge(limit int64) error {
+	return fmt.Errorf("the reply exceeds the %d bytes that maxmemory-clients allows", limit)
+}
+
+// refuseOversized replaces a read's reply that was made in the background, and has exceeded out's limit, by an error.
+// At a limit that an operator has chosen it changes nothing, so the connection is closed, as for other reads.
+func (l *Limits) refuseOversized(out *resp.Writer) {
+	if !out.Over || l.Replies == nil {
+		return
+	}
+	b, limit := l.Replies(), int64(out.Limit)
+	if !b.Reads || limit == b.Hard {
+		return
+	}
+	out.Discard(0)
+	out.Over = false
+	out.Error("ERR " + errReplyTooLarge(limit).Error())
 }
 
 // end follows a unit's outermost command, whose reply is what out has from before on. tx is the transaction that

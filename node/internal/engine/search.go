@@ -128,6 +128,7 @@ func (c searchClient) Suspend(x *command.Ctx, cancel func()) *searchcmd.Wait {
 		if b.over {
 			return
 		}
+		e.Limits.refuseOversized(w.Out)
 		e.stats.Took(e.stats.Count(cmd, w.Out.B), cmd, w.Args, took, e.Clock.Now().UnixMilli(), s.peer.Addr, s.name)
 		e.resolve(b, &Answer{out: w.Out, Seq: seq})
 	}

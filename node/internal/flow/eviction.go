@@ -11,9 +11,12 @@ const (
 	CheckEvery = 250 * time.Millisecond
 	// Patience is how long a client may hold memory without moving it, while another has waited as long.
 	Patience = 2 * time.Second
-	// ShortPatience replaces it for a moment after an eviction, unless a write's reply is at stake. Clients stall
+	// WritePatience replaces it while the reply to a write is at stake. A slow client's progress shows only when the
+	// socket's buffers have drained by a megabyte or two.
+	WritePatience = 2 * Patience
+	// ShortPatience replaces it just after another client was evicted for the same kind of stall. Clients stall
 	// together, as the connections of a suspended process do, and each is noticed only after it has had its turn.
-	ShortPatience = 2 * CheckEvery
+	ShortPatience = Patience / 2
 	// LonePatience replaces Patience while no other client waits.
 	LonePatience = 10 * time.Second
 
@@ -61,26 +64,37 @@ type Pressure struct {
 	CommandWaited, RequestWaited time.Duration
 	// Lone is how long a client may stall while the limit is exceeded and no other waits.
 	Lone time.Duration
-	// JustEvicted says that a client was evicted within the last Patience.
-	JustEvicted bool
+	// SenderEvicted and ReaderEvicted say that a client was evicted within the last Patience, for its stalled input
+	// or for its unread replies.
+	SenderEvicted, ReaderEvicted bool
 }
 
-// patience is how long h may stall while another client waits.
-func (p Pressure) patience(h Holder) time.Duration {
-	if p.JustEvicted && !h.Wrote {
-		return ShortPatience
+// patience is how long a client may stall in each direction.
+type patience struct{ input, replies time.Duration }
+
+// patienceWith returns the patience with h while another client waits.
+func (p Pressure) patienceWith(h Holder) patience {
+	if h.Wrote {
+		return patience{WritePatience, WritePatience}
 	}
-	return Patience
+	allowed := patience{Patience, Patience}
+	if p.SenderEvicted {
+		allowed.input = ShortPatience
+	}
+	if p.ReaderEvicted {
+		allowed.replies = ShortPatience
+	}
+	return allowed
 }
 
-// stalled returns the bytes that h has not moved for some time.
-func (p Pressure) stalled(h Holder, since time.Duration) (input, replies int64) {
-	if h.InputStalled >= since {
+// stalled returns the bytes that h has not moved for longer than it may.
+func (p Pressure) stalled(h Holder, allowed patience) (input, replies int64) {
+	if h.InputStalled >= allowed.input {
 		input = h.Input
 	}
 	// Such a client gets its turn to be read. Commands cannot wait for many of those turns.
 	excused := h.Unheard && p.CommandWaited < 2*Patience
-	if h.RepliesStalled >= since && !excused {
+	if h.RepliesStalled >= allowed.replies && !excused {
 		replies = h.Replies
 	}
 	return input, replies
@@ -93,11 +107,11 @@ func (p Pressure) Victims(holders []Holder) []int {
 	if p.CommandWaited >= Patience {
 		room := max(p.Limit-(p.Total-p.Replies), p.Limit/replyShare)
 		stuck := func(h Holder) int64 {
-			_, replies := p.stalled(h, p.patience(h))
+			_, replies := p.stalled(h, p.patienceWith(h))
 			return replies
 		}
 		e.reduce(room/2, p.Allowance, stuck)
-		if len(e.victims) > 0 && p.JustEvicted {
+		if len(e.victims) > 0 && p.ReaderEvicted {
 			// The queue probably has more of them, so each round should make room for as many as it can.
 			e.reduce(0, p.Allowance, func(h Holder) int64 {
 				if h.Wrote {
@@ -116,7 +130,7 @@ func (p Pressure) Victims(holders []Holder) []int {
 			return p.stalledOverdraft(h)
 		})
 		e.reduce(p.Limit/2, 2*p.Allowance+idleConnection, func(h Holder) int64 {
-			input, replies := p.stalled(h, p.patience(h))
+			input, replies := p.stalled(h, p.patienceWith(h))
 			return input + replies
 		})
 	}
@@ -124,7 +138,8 @@ func (p Pressure) Victims(holders []Holder) []int {
 	if p.Total >= p.Limit {
 		// Clients that move their memory free it by themselves, so only the others must fit.
 		e.reduce(p.Limit-p.Limit/8, 0, func(h Holder) int64 {
-			input, replies := p.stalled(h, p.Lone)
+			allowed := max(p.Lone, p.patienceWith(h).replies)
+			input, replies := p.stalled(h, patience{allowed, allowed})
 			return input + replies
 		})
 	}
@@ -134,8 +149,8 @@ func (p Pressure) Victims(holders []Holder) []int {
 // stalledOverdraft is what the overdrawn connection holds if it has stalled, and otherwise 0.
 func (p Pressure) stalledOverdraft(h Holder) int64 {
 	// An idle client may be reading its reply, and one that is sending a pipeline reads nothing yet.
-	patience := p.patience(h)
-	if h.InputStalled < patience || h.Sending && h.RepliesStalled < patience {
+	allowed := p.patienceWith(h)
+	if h.InputStalled < allowed.input || h.Sending && h.RepliesStalled < allowed.replies {
 		return 0
 	}
 	return h.Input + h.Replies

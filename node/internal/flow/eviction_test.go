@@ -14,7 +14,7 @@ func TestVictims(t *testing.T) {
 		change(&h)
 		return h
 	}
-	wrote, unheard, overdrawn := func(h *Holder) { h.Wrote = true }, func(h *Holder) { h.Unheard = true }, func(h *Holder) { h.Overdrawn = true }
+	wrote, unheard, overdrawn := func(h *Holder) { h.Wrote, h.RepliesStalled = true, WritePatience }, func(h *Holder) { h.Unheard = true }, func(h *Holder) { h.Overdrawn = true }
 	for name, c := range map[string]struct {
 		commands, requests time.Duration
 		holders            []Holder
@@ -61,13 +61,17 @@ func TestPatienceIsShortAfterAnEviction(t *testing.T) {
 	holders := []Holder{
 		{Replies: 30 * m, RepliesStalled: ShortPatience},
 		{Replies: 30 * m, RepliesStalled: ShortPatience},
-		{Replies: 30 * m, RepliesStalled: ShortPatience, Wrote: true},
+		{Replies: 30 * m, RepliesStalled: Patience, Wrote: true},
 		{Replies: 30 * m},
 	}
-	for justEvicted, want := range map[bool][]int{false: nil, true: {0, 1}} {
-		p := Pressure{Limit: 100 * m, Total: 120 * m, Replies: 120 * m, Lone: LonePatience, CommandWaited: Patience, JustEvicted: justEvicted}
-		if got := p.Victims(holders); !slices.Equal(got, want) {
-			t.Errorf("after an eviction %v: %v, want %v", justEvicted, got, want)
+	for _, c := range []struct {
+		sender, reader bool
+		want           []int
+	}{{}, {sender: true}, {reader: true, want: []int{0, 1}}} {
+		p := Pressure{Limit: 100 * m, Total: 120 * m, Replies: 120 * m, Lone: LonePatience, CommandWaited: Patience, RequestWaited: Patience}
+		p.SenderEvicted, p.ReaderEvicted = c.sender, c.reader
+		if got := p.Victims(holders); !slices.Equal(got, c.want) {
+			t.Errorf("%+v: got %v", c, got)
 		}
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/node/internal/flow"
+	"github.com/redoubtdb/redoubt/node/resp"
 )
 
 // errEvicted: the connection held memory without moving it, while maxmemory-clients was reached.
@@ -28,7 +29,7 @@ type evictor struct {
 	// For how long each check has found a waiting command, and a waiting request. Clients with a short timeout come
 	// and go, so none of them may ever wait for long.
 	commandsWaited, requestsWaited time.Duration
-	lastEviction                   time.Time // of a stalled client
+	senderEvicted, readerEvicted   time.Time // the last stalled client of each kind
 	notAgain                       time.Time // before this, checkOverflow finds no victim
 }
 
@@ -62,10 +63,15 @@ func (e *evictor) check() {
 	e.commandsWaited = extendWait(e.commandsWaited, budget.Commands.Waiting()+budget.Light.Waiting())
 	e.requestsWaited = extendWait(e.requestsWaited, budget.Requests.Waiting())
 	p.CommandWaited, p.RequestWaited = max(p.CommandWaited, e.commandsWaited), max(p.RequestWaited, e.requestsWaited)
-	p.JustEvicted = time.Since(e.lastEviction) < flow.Patience
+	p.SenderEvicted = time.Since(e.senderEvicted) < flow.Patience
+	p.ReaderEvicted = time.Since(e.readerEvicted) < flow.Patience
 	stalled := p.Victims(holders)
-	if len(stalled) > 0 {
-		e.lastEviction = time.Now()
+	for _, i := range stalled {
+		if h := holders[i]; h.Input > h.Replies {
+			e.senderEvicted = time.Now()
+		} else {
+			e.readerEvicted = time.Now()
+		}
 	}
 	for _, i := range append(stalled, p.OverflowVictims(holders)...) {
 		e.evict(conns[i])
@@ -183,17 +189,26 @@ func (e *evictor) evict(c *conn) {
 	}
 }
 
+// limitOf returns the setting at which a connection has ended with err; "" if none is the reason.
+func limitOf(err error) string {
+	switch {
+	case errors.Is(err, errEvicted):
+		return "maxmemory-clients"
+	case errors.Is(err, errOutputLimit):
+		return "client-output-buffer-limit"
+	case errors.Is(err, resp.ErrQueryBufferLimit):
+		return "client-query-buffer-limit"
+	}
+	return ""
+}
+
 // noteDroppedWrite counts a connection that ends at a limit without the reply to a write, which may have been the
 // only copy of a job.
-func (s *Server) noteDroppedWrite(c *conn, why error) {
+func (s *Server) noteDroppedWrite(c *conn, limit string) {
 	now := time.Now()
 	s.evictor.lastDrop.Store(&now) // first, so that a counted drop has a time
 	s.evictor.droppedWrites.Add(1)
 	if mayWarn(&s.warnedDrop) {
-		limit := "client-output-buffer-limit"
-		if errors.Is(why, errEvicted) {
-			limit = "maxmemory-clients"
-		}
 		user, name := c.session.Names()
 		s.log.Warn("closed a client before it had read the reply to a committed write; further cases are logged once a minute",
 			"limit", limit, "addr", c.session.Peer().Addr, "user", user, "name", name)

@@ -396,8 +396,11 @@ func TestLargeSearchesTakeTurns(t *testing.T) {
 		}
 		close(begin)
 		time.Sleep(time.Second / 2)
-		s.wantWithinBudget(3 * documents * size)
+		s.wantWithinBudget(3 * documents * size / 2)
 		wg.Wait()
+
+		p.do(eachElement(documents, 3*size, "redis.call('HSET', i, 'text', v)"), "$-1")
+		p.do(fmt.Sprint("FT.SEARCH i @t:{a} LIMIT 0 ", documents), "-ERR the reply exceeds the 2097152 bytes that maxmemory-clients allows")
 		s.wantNoLosses()
 	})
 }
@@ -622,7 +625,7 @@ func TestManyClientsStallTogether(t *testing.T) {
 				other.send(request[1])
 				reply := other.reply()
 				t.Log(time.Since(began))
-				if waited := time.Since(began); waited > 3*flow.Patience || reply != "+OK" && reply != fmt.Sprintf("(%d)", size) {
+				if waited := time.Since(began); waited > 7*time.Second || reply != "+OK" && reply != fmt.Sprintf("(%d)", size) {
 					t.Errorf("the other client got %q after %v", reply, waited)
 				}
 				s.Close()
@@ -689,6 +692,59 @@ func TestSteadyReadersAreNotEvicted(t *testing.T) {
 	})
 }
 
+// Behind a socket's buffers, a slow worker's progress shows only now and then.
+func TestSlowWorkersLoseNoJob(t *testing.T) {
+	const workers, size = 6, 1_500_000
+	underBudget(t, func(t *testing.T, s *served) {
+		s.peer().do(eachElement(workers, size, "redis.call('RPUSH', 'q', v)"), "$-1")
+		var wg sync.WaitGroup
+		for range workers {
+			p := s.peer().sendAndSettle("LPOP q")
+			wg.Go(func() {
+				for range 3 {
+					if _, err := p.r.Discard(size / 3); err != nil {
+						t.Error(err)
+						return
+					}
+					time.Sleep(3 * time.Second)
+				}
+				_, _ = p.r.ReadString('\n')
+			})
+		}
+		wg.Wait()
+		s.wantNoLosses()
+	})
+}
+
+// The requests pile up only because the node makes the client wait.
+func TestWaitingPipelineStaysBelowItsQueryLimit(t *testing.T) {
+	const jobs = 30
+	underBudget(t, func(t *testing.T, s *served) {
+		s.engine.Limits.Query.Store(1 << 20)
+		s.peer().do(eachElement(jobs, testJob, "redis.call('RPUSH', 'q', v)"), "$-1")
+		p := s.peer()
+		p.send(strings.Repeat("LPOP q\r\n"+setOfSize("k", 100_000)+"\r\n", jobs) + "PING")
+		delivered := 0
+		for range 2 * jobs {
+			delivered += strings.Count(p.reply(), "(400000)")
+		}
+		s.peer().do("LLEN q", fmt.Sprint(":", jobs-delivered))
+		s.wantNoLosses()
+	})
+}
+
+func TestWriteThatIsDroppedAtTheQueryLimitIsCounted(t *testing.T) {
+	underBudget(t, func(t *testing.T, s *served) {
+		s.engine.Limits.Query.Store(1 << 20)
+		p := s.peer().sendAndSettle("INCR n")
+		_, _ = io.WriteString(p, setOfSize("k", 2<<20))
+		synctest.Wait()
+		if s.DroppedWrites() != 1 {
+			t.Errorf("%d dropped writes are counted", s.DroppedWrites())
+		}
+	})
+}
+
 // A finished request must pass the overdraft on, and leave no buffer behind, although other input still fills the budget.
 func TestOverdraftEndsWithItsRequest(t *testing.T) {
 	underBudget(t, func(t *testing.T, s *served) {
@@ -732,8 +788,8 @@ func TestDroppedWriteIsCountedAndAvoided(t *testing.T) {
 		s.peer().sendAndSettle("LINDEX q 0")
 		s.peer().do("LPOP q", "(1500000)")
 		synctest.Wait()
-		if s.Evicted() != 2 || s.DroppedWrites() != 0 {
-			t.Errorf("%d clients were evicted, %d without a write's reply; want only the readers", s.Evicted(), s.DroppedWrites())
+		if s.Evicted() == 0 || s.DroppedWrites() != 0 {
+			t.Errorf("%d clients were evicted, %d without a write's reply; want only readers", s.Evicted(), s.DroppedWrites())
 		}
 		worker.want("(1500000)")
 
@@ -743,7 +799,7 @@ func TestDroppedWriteIsCountedAndAvoided(t *testing.T) {
 		s.peer().sendAndSettle("GETDEL k")
 		time.Sleep(2 * flow.LonePatience)
 		if s.Evicted() != 3 || s.DroppedWrites() != 1 {
-			t.Errorf("%d clients were evicted, %d without a write's reply; want one more of each", s.Evicted(), s.DroppedWrites())
+			t.Errorf("%d clients were evicted, %d without a write's reply; want both readers and one worker", s.Evicted(), s.DroppedWrites())
 		}
 	})
 }

@@ -288,8 +288,8 @@ func (c *conn) end(err error) {
 	case errors.Is(err, resp.ErrQueryBufferLimit):
 		s.Stats.QueryLimitCuts.Add(1)
 	}
-	if (errors.Is(err, errOutputLimit) || errors.Is(err, errEvicted)) && c.out.owesWrite() {
-		s.noteDroppedWrite(c, err)
+	if limit := limitOf(err); limit != "" && c.out.owesWrite() {
+		s.noteDroppedWrite(c, limit)
 	}
 	c.stopWaitingForInput()
 	c.session.StopWaiting()

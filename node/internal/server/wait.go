@@ -143,7 +143,7 @@ func (c *conn) awaitTurn(next int, unreadable bool) error {
 		switch {
 		case c.rd.Buffered() >= longCommand && c.rd.Needs() > 0 && c.out.idle():
 			err = c.awaitWake() // without such replies, TCP holds the client back at no cost
-		case c.rd.Saturated():
+		case c.rd.Saturated(), c.rd.NearLimit(): // this wait is not the client's fault, so it must not reach its limit
 			err = c.awaitReader()
 		default:
 			err = c.readAhead(unreadable)

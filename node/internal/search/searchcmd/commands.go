@@ -85,10 +85,13 @@ type Wait struct {
 
 // Commands runs the FT commands of one node's clients.
 type Commands struct {
-	env    Env
-	fanout *fanout.Coordinator // nil: the node is not in cluster mode
-	large  chan struct{}       // see largeTurn
+	env       Env
+	fanout    *fanout.Coordinator // nil: the node is not in cluster mode
+	large     chan struct{}       // see largeTurn
+	finishing chan struct{}       // capacity 1: the large search whose reply is next to enter the clients' budget
 }
 
 // New returns commands that use only this shard, until UseFanout is called.
-func New(env Env) *Commands { return &Commands{env: env, large: make(chan struct{}, largeSearches)} }
+func New(env Env) *Commands {
+	return &Commands{env: env, large: make(chan struct{}, largeSearches), finishing: make(chan struct{}, 1)}
+}

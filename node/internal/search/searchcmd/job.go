@@ -78,6 +78,7 @@ func (ft *Commands) run(x *command.Ctx, c Client, timeout time.Duration, task se
 			_ = j.run(task) // the error is the reply
 		}
 		j.Close()
+		turn.awaitFinish(ctx)
 		env.Lock.Lock()
 		defer env.Lock.Unlock()
 		j.closeViews()
@@ -92,8 +93,9 @@ const largeSearches = 4
 
 // largeTurn is one search's place among those.
 type largeTurn struct {
-	ft   *Commands
-	held bool
+	ft        *Commands
+	held      bool
+	finishing bool
 }
 
 // await waits for a place, and then until the clients' budget has room for a reply.
@@ -110,7 +112,24 @@ func (t *largeTurn) await(ctx context.Context) error {
 	return t.ft.env.AwaitMemory(ctx)
 }
 
+// awaitFinish waits until the clients' budget has room again. The searches that run together have all found room
+// when they began, and their replies would overflow it together. The reply exists, so it is sent also if ctx ends.
+func (t *largeTurn) awaitFinish(ctx context.Context) {
+	if !t.held {
+		return
+	}
+	select {
+	case t.ft.finishing <- struct{}{}:
+		t.finishing = true
+		_ = t.ft.env.AwaitMemory(ctx)
+	case <-ctx.Done():
+	}
+}
+
 func (t *largeTurn) end() {
+	if t.finishing {
+		<-t.ft.finishing
+	}
 	if t.held {
 		<-t.ft.large
 	}
