@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"encoding/binary"
-	"errors"
 
 	"github.com/redoubtdb/redoubt/internal/storage/spool"
 	"github.com/redoubtdb/redoubt/node/keyspace"
@@ -46,9 +45,9 @@ type Selection struct {
 	Memory int64
 
 	// sorted maps u32 database and name to a byte that is 1 for a hidden key, and the RDB record if the key is selected.
-	sorted  *spool.Sorter
-	limits  keyspace.Config
-	dropDir func() error
+	sorted *spool.Sorter
+	limits keyspace.Config
+	space  *Workspace
 }
 
 // Select builds the data after an entry as Repo.Create does, in bounded memory, and keeps the wanted keys. Those may be
@@ -56,19 +55,16 @@ type Selection struct {
 //
 // Errors: those of Repo.LoadTo, and of the disk.
 func (r Reader) Select(ctx context.Context, upTo uint64, o SelectOptions) (*Selection, error) {
-	dir, dropDir, err := tempDir(o.TempDir)
-	if err != nil {
-		return nil, err
-	}
+	space := NewWorkspace(o.TempDir)
 	repo := withLimits(r.Repo, r.Repo.o.Keyspace)
 	repo.o.MergeMemory = max(o.Memory/selectShares, 1)
 	// A merge would take any free memory to save time on linked keys.
 	repo.freeMemory = func() int64 { return min(r.Repo.freeMemory(), o.Memory) }
 
 	// The selection outlives ctx. While it is filled, the merge's spools notice the end of ctx.
-	sorted := spoolsIn(context.WithoutCancel(ctx), dir).NewSorter(int(repo.o.MergeMemory))
-	s := &Selection{sorted: sorted, limits: repo.o.Keyspace, dropDir: dropDir}
-	b := builder{repo: repo, dir: dir, meter: newMeter(o.Progress)}
+	sorted := space.Spools(context.WithoutCancel(ctx)).NewSorter(int(repo.o.MergeMemory))
+	s := &Selection{sorted: sorted, limits: repo.o.Keyspace, space: space}
+	b := builder{repo: repo, dir: space.dir, meter: newMeter(o.Progress)}
 	st, err := b.build(ctx, order{Source: r.Source, target: target{upTo: upTo}, onDisk: true}, func(st *replay) error {
 		b.meter.phase(Progress{Phase: PhaseCheck, Shard: r.Source.Shard, TotalEntries: uint64(st.keys.Total().Keys)})
 		return s.fill(st, o, b.meter)
@@ -78,7 +74,8 @@ func (r Reader) Select(ctx context.Context, upTo uint64, o SelectOptions) (*Sele
 		err = sorted.Finish()
 	}
 	if err != nil {
-		return nil, errors.Join(err, s.Close())
+		s.Close()
+		return nil, err
 	}
 	return s, nil
 }
@@ -175,12 +172,12 @@ func (s *Selection) eachRecord(ctx context.Context, fn func(db int, hidden bool,
 }
 
 // Close deletes the temporary files. It is called once.
-func (s *Selection) Close() error {
+func (s *Selection) Close() {
 	if s.State != nil {
 		s.State.Close()
 	}
 	s.sorted.Close()
-	return s.dropDir()
+	s.space.Close()
 }
 
 // recordBatch collects records of one database, because an rdb.Reader for each would cost more than its decoding.

@@ -51,7 +51,7 @@ func (f *fetched) close() {
 		f.inMemory.Close()
 	}
 	if f.onDisk != nil {
-		_ = f.onDisk.Close() // the next one in that directory removes what is left
+		f.onDisk.Close()
 	}
 	f.share.release()
 }

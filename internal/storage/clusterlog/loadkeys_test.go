@@ -55,7 +55,7 @@ func TestSomeKeysOfAShardInAMove(t *testing.T) {
 	// The hidden key is loaded, but has no rank.
 	selection, err := s.Select(ctx, at.Seq, snapshot.SelectOptions{Want: wanted.Has, Ranks: true, Memory: 1 << 20, TempDir: t.TempDir()})
 	logtest.Must(t, err)
-	defer func() { logtest.Must(t, selection.Close()) }()
+	defer selection.Close()
 	ks, err := selection.Load(ctx)
 	logtest.Must(t, err)
 	got := fmt.Sprint(keysOf(ks), " of ", selection.Keys)
