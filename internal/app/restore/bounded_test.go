@@ -50,7 +50,7 @@ func TestRestoreOfMoreThanTheBudget(t *testing.T) {
 		s.snapshot()
 		s.do(grow...)
 		want := replay(t, s.entries(), func(uint64, int) bool { return true })
-		s.do("FLUSHALL", "SET added 1")
+		s.do("FLUSHALL", "SET new 1") // deleted first, although it sorts last
 
 		p := s.plan(Request{BeforeFlush: true, Mode: Exact})
 		if spoolsIn(t, s.TempDir) == 0 {
@@ -107,6 +107,18 @@ func TestKeysThatCameFromUnselectedOnes(t *testing.T) {
 			})
 		})
 	}
+}
+
+// A FLUSHDB says nothing about the present keys of another database.
+func TestFlushOfOneOfTwoChangedDatabases(t *testing.T) {
+	inShard(t, func(t *testing.T, s *shard) {
+		s.do("SET flushed 1", "SELECT 1", "SET changed 1")
+		request := Request{AtSeq: s.tail()}
+		s.do("SELECT 1", "SET changed 2", "SELECT 0", "FLUSHDB")
+		if m := s.plan(request).Summary; m.Create.Count != 1 || m.Changed.Count != 1 {
+			t.Errorf("the plan is %+v", m)
+		}
+	})
 }
 
 // The checksum is what release a8fce822 printed for this history.
