@@ -3,6 +3,7 @@ package wal
 import (
 	"encoding/binary"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/redoubtdb/redoubt/internal/base/large"
@@ -164,6 +165,13 @@ func unshare(parts [][]byte) {
 // Errors: ErrCorrupt, ErrEncrypted, or what fn returned.
 func EachUnit(payload []byte, fn func([]Effect) error) error { return eachUnit(payload, nil, fn) }
 
+const (
+	// expectedEffects limits what is allocated for a unit's count before its effects have been read.
+	expectedEffects = 4096
+	// expectedArgs is the number of arguments of a RESTORE effect. Most others have fewer.
+	expectedArgs = 6
+)
+
 // eachUnit keeps by up to date, unless it is nil.
 func eachUnit(payload []byte, by *Origin, fn func([]Effect) error) error {
 	d := decoder{rest: payload}
@@ -183,6 +191,10 @@ func eachUnit(payload []byte, by *Origin, fn func([]Effect) error) error {
 				return ErrEncrypted
 			}
 		}
+		// A unit of an import has thousands of effects, for which append would grow the slices some twenty times.
+		expected := min(n, expectedEffects)
+		effects = slices.Grow(effects, expected)
+		args = slices.Grow(args, expected*expectedArgs)
 		for range n {
 			db, argc := d.uvarint(), d.count(1)
 			from := len(args)

@@ -42,24 +42,21 @@ const (
 	ahead = 32
 )
 
+// releasedBatches keep their buffers, which are far larger than the one key of most dumps.
+var releasedBatches = sync.Pool{New: func() any { return new(Batch) }}
+
 // NewBatch returns an empty batch for the database.
 func (db *DB) NewBatch() *Batch {
-	return &Batch{account: account{cfg: &db.ks.cfg}, db: db}
+	b := releasedBatches.Get().(*Batch)
+	b.cfg, b.db = &db.ks.cfg, db
+	return b
 }
 
-// batchBuffers are for Batch.spare and the first Batch.records, which are far larger than the one key of most dumps.
-var batchBuffers = sync.Pool{New: func() any { return new([batchSpare]byte) }}
-
-func newBatchBuffer() []byte { return batchBuffers.Get().(*[batchSpare]byte)[:0] }
-
-// Release passes the batch's buffers on to later batches. Neither it nor a value that was not added may be used again.
+// Release lets NewBatch reuse the batch. Neither it nor a value that was not taken from it may be used again.
 func (b *Batch) Release() {
-	for _, buf := range [][]byte{b.spare, b.records} {
-		if cap(buf) == batchSpare {
-			batchBuffers.Put((*[batchSpare]byte)(buf[:batchSpare]))
-		}
-	}
-	b.spare, b.records = nil, nil
+	b.Clear()
+	*b = Batch{keys: b.keys, records: b.records, spare: b.spare, workspace: b.workspace}
+	releasedBatches.Put(b)
 }
 
 // For makes an empty batch one for another database of the same Keyspace.
@@ -151,7 +148,7 @@ func (b *Batch) NewStream() *Stream { return newStream(&b.account) }
 
 func (b *Batch) room() []byte {
 	if b.spare == nil {
-		b.spare = newBatchBuffer()
+		b.spare = make([]byte, 0, batchSpare)
 	}
 	return b.spare
 }
@@ -180,12 +177,9 @@ func (b *Batch) AddString(key, val []byte, atMs int64) {
 
 // addInline adds a key, and returns the memory for its inline record.
 func (b *Batch) addInline(key []byte, size int) []byte {
-	if b.records == nil {
-		b.records = newBatchBuffer()
-	}
 	at := len(b.records)
 	if at+size > cap(b.records) {
-		b.records = append(make([]byte, 0, max(2*cap(b.records), at+size)), b.records...)
+		b.records = append(make([]byte, 0, max(2*cap(b.records), at+size, batchSpare)), b.records...)
 	}
 	b.records = b.records[:at+size]
 	b.keys = append(b.keys, batchKey{hash: b.db.hash(key), at: uint32(at), size: uint32(size)})

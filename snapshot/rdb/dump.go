@@ -76,6 +76,21 @@ func Supported(dump []byte, db int, key []byte, skip func(Skipped) error) ([]byt
 	return AppendDump(nil, ref, 0)
 }
 
+// dumpReader is the state for reading one dump. It is reused, because it is larger than most values.
+type dumpReader struct {
+	decoder decoder
+	input   input
+	end     bytes.Reader // empty: nothing follows the input's buffer
+}
+
+var dumpReaders = sync.Pool{New: func() any { return new(dumpReader) }}
+
+func (r *dumpReader) release() {
+	r.decoder.out.Release()
+	*r = dumpReader{}
+	dumpReaders.Put(r)
+}
+
 func restore(dump []byte, ks *keyspace.Keyspace, db *keyspace.DB, key []byte, expire int64, skip func(Skipped) error) error {
 	body, err := dumpBody(dump)
 	if err == nil && len(body) == 0 {
@@ -84,8 +99,12 @@ func restore(dump []byte, ks *keyspace.Keyspace, db *keyspace.DB, key []byte, ex
 	if err != nil {
 		return err
 	}
-	d := &decoder{
-		in:        bufferInput(body),
+	r := dumpReaders.Get().(*dumpReader)
+	defer r.release()
+	r.input = input{r: &r.end, buf: body, end: len(body), size: int64(len(body))}
+	d := &r.decoder
+	*d = decoder{
+		in:        &r.input,
 		ks:        ks,
 		db:        db,
 		out:       db.NewBatch(),
@@ -95,7 +114,6 @@ func restore(dump []byte, ks *keyspace.Keyspace, db *keyspace.DB, key []byte, ex
 		skip:      skip,
 		number:    max(db.Index(), 0),
 	}
-	defer d.out.Release()
 	d.info.Version = int(binary.LittleEndian.Uint16(dump[len(body):]))
 	d.valkey = isValkeyVersion(d.info.Version)
 	typ, err := d.in.byte()
