@@ -43,6 +43,7 @@ var Commands = struct {
 		"server check-start":  startedByServer,
 		"server etcd":         startedByServer,
 		"snapshot automatic":  "only a node starts it",
+		"restore-job":         "the control plane starts it in the action undo",
 		"dev":                 "it has its own etcd and bucket",
 		"dev-node":            "only redoubt dev starts it",
 	},
