@@ -15,6 +15,7 @@ import (
 	"github.com/redoubtdb/redoubt/control/store"
 	"github.com/redoubtdb/redoubt/control/token"
 	"github.com/redoubtdb/redoubt/control/wire"
+	"github.com/redoubtdb/redoubt/internal/etcd/etcderr"
 )
 
 // refusal is an error that is the answer as it is.
@@ -119,7 +120,7 @@ func fromEtcd(err error) bool {
 		return true
 	}
 	var e rpctypes.EtcdError
-	if errors.As(err, &e) {
+	if errors.As(err, &e) || etcderr.Dropped(err) {
 		return true
 	}
 	s, ok := status.FromError(err)

@@ -36,6 +36,19 @@ func Denied(err error) bool {
 // LeaseGone tells that a lease has ended or never was.
 func LeaseGone(err error) bool { return errors.Is(err, rpctypes.ErrLeaseNotFound) }
 
+// proposalDropped is the text of raft.ErrProposalDropped, for which etcd has no error code.
+const proposalDropped = "raft proposal dropped"
+
+// Dropped reports whether etcd refused a write before it was logged, as it does while its leader changes.
+func Dropped(err error) bool {
+	var grpcErr interface{ GRPCStatus() *status.Status }
+	if !errors.As(err, &grpcErr) {
+		return false
+	}
+	s := grpcErr.GRPCStatus()
+	return s.Code() == codes.Unknown && s.Message() == proposalDropped
+}
+
 func code(err error) codes.Code {
 	var e rpctypes.EtcdError
 	if errors.As(err, &e) {
