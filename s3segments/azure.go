@@ -41,7 +41,8 @@ var azureCodes = map[string]string{
 	"BlobNotFound": "NoSuchKey", "ContainerNotFound": "NoSuchBucket",
 	"BlobAlreadyExists": "PreconditionFailed", "ConditionNotMet": "PreconditionFailed",
 	"BlobArchived": "InvalidObjectState", "BlobBeingRehydrated": "InvalidObjectState",
-	"InvalidBlockList":                "NoSuchUpload", // any write to a blob discards its uncommitted blocks
+	"InvalidBlockList":                "NoSuchUpload",     // any write to a blob discards its uncommitted blocks
+	"InvalidBlobOrBlock":              "OperationAborted", // a concurrent write to the blob can cause it, so it is retried
 	"Md5Mismatch":                     "BadDigest",
 	"AuthorizationPermissionMismatch": "AccessDenied",
 }

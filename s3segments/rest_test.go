@@ -102,6 +102,7 @@ func TestErrorsOfGoogleAndAzure(t *testing.T) {
 		"locked":           {onAzure, azureSays(409, "BlobImmutableDueToPolicy"), put, ErrExists, 1},
 		"archived, exists": {onAzure, azureSays(409, "BlobArchived"), put, ErrExists, 1},
 		"leased":           {onAzure, azureSays(412, "LeaseIdMissing"), put, nil, 1},
+		"another writer":   {onAzure, azureSays(400, "InvalidBlobOrBlock"), put, nil, DefaultAttempts},
 		"busy":             {onAzure, azureSays(503, "ServerBusy"), put, nil, DefaultAttempts},
 	} {
 		requests := 0
