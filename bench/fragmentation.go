@@ -87,15 +87,12 @@ func (b *bencher) runFragmentation(ctx context.Context, h *testenv.Program, c co
 
 // measure runs the workload and prints its row.
 func (k thinnedKind) measure(ctx context.Context, s *server, full int64, out io.Writer) error {
-	if k.index != "" {
-		if _, err := do(ctx, s.addr, "FT.CREATE", strings.Fields(k.index)...); err != nil {
-			return err
-		}
+	if err := k.createIndex(ctx, s); err != nil {
+		return err
 	}
 	first, items, payload := 0, 0, ""
 	for _, size := range []int{500, 700, 1000, 1400} {
-		order := rand.New(rand.NewPCG(1, 0)).Perm(items)
-		err := pour(ctx, s.addr, items*9/10, func(i int) (string, [][]byte) { return itemCommand(k.remove, first+order[i], payload) })
+		err := k.thin(ctx, s, first, items, payload)
 		if err != nil {
 			return err
 		}
@@ -115,6 +112,20 @@ func (k thinnedKind) measure(ctx context.Context, s *server, full int64, out io.
 	return err
 }
 
+func (k thinnedKind) createIndex(ctx context.Context, s *server) error {
+	if k.index == "" {
+		return nil
+	}
+	_, err := do(ctx, s.addr, "FT.CREATE", strings.Fields(k.index)...)
+	return err
+}
+
+// thin deletes nine in ten of a fill's items, at random.
+func (k thinnedKind) thin(ctx context.Context, s *server, first, items int, payload string) error {
+	order := rand.New(rand.NewPCG(1, 0)).Perm(items)
+	return pour(ctx, s.addr, items*9/10, func(i int) (string, [][]byte) { return itemCommand(k.remove, first+order[i], payload) })
+}
+
 // fill adds items until used_memory reaches full, and returns their number.
 func (k thinnedKind) fill(ctx context.Context, s *server, first int, payload string, full int64) (items int, err error) {
 	for {
@@ -123,7 +134,7 @@ func (k thinnedKind) fill(ctx context.Context, s *server, first int, payload str
 			return 0, err
 		}
 		used, err := strconv.ParseInt(info["used_memory"], 10, 64)
-		batch := int(full-used) / (5 * len(payload)) // no item takes that much
+		batch := int(full-used) / max(5*len(payload), 2500) // no item takes that much
 		if err != nil || batch <= 0 {
 			return items, err
 		}

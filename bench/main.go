@@ -102,7 +102,8 @@ type config struct {
 	args         []string // all of the command line
 	dir          string
 
-	fragmentation, collections *regexp.Regexp // select their rows; nil: none
+	fragmentation, collections, full *regexp.Regexp // select their rows; nil: none
+	dataShares                       []int          // percentages of a node that -full fills
 }
 
 const (
@@ -182,11 +183,17 @@ func parseFlags(args []string, usage io.Writer) (config, error) {
 		c.fragmentation, err = regexp.Compile("(?i)" + s)
 		return err
 	})
+	f.Func("full", "measure the peak memory of a busy node of 1 GiB that is full of the kinds of data that match this `regexp` (. for all), in place of speed", func(s string) (err error) {
+		c.full, err = regexp.Compile("(?i)" + s)
+		return err
+	})
+	c.dataShares = []int{70, 80}
+	f.Func("data-shares", "percentages of the node that -full gives to maxmemory (default 70,80)", numbers(&c.dataShares))
 	f.Func("collections", "measure the memory of the large collections that match this `regexp` (. for all), in place of speed", func(s string) (err error) {
 		c.collections, err = regexp.Compile("(?i)" + s)
 		return err
 	})
-	f.Float64Var(&c.scale, "scale", 1, "multiplies the amount of data for -peak, -huge-key, -fragmentation, -collections and -churn")
+	f.Float64Var(&c.scale, "scale", 1, "multiplies the amount of data for -peak, -huge-key, -fragmentation, -full, -collections and -churn")
 	f.DurationVar(&c.churn, "churn", 0, "measure the memory of a node at maxmemory while the types and sizes of its values change for so long (20m), in place of speed")
 	f.BoolVar(&c.json, "json", false, "compare JSON.GET with HGET, and the memory of documents with that of hashes, in place of the other commands")
 	f.IntVar(&c.vectors, "vectors", 0, "compare vector search over so many vectors (100000) with hnswlib and faiss, in place of speed")
@@ -285,7 +292,7 @@ func run(ctx context.Context, c config, out, progress io.Writer) error {
 			return b.runOnNetwork(ctx, h, c, out)
 		}
 		writeHeader(ctx, out, b)
-		if c.memory || c.encrypted || c.fresh || c.scripts || c.sweep != nil || c.peak != nil || c.hugeKey != nil || c.collections != nil || c.fragmentation != nil || c.churn > 0 || c.json || c.gcKeys+c.gcHashes+c.loadKeys+c.idle+c.vectors+c.verifyMB+len(c.starts)+len(c.snapshots)+len(c.search) > 0 || c.sustain > 0 {
+		if c.memory || c.encrypted || c.fresh || c.scripts || c.sweep != nil || c.peak != nil || c.hugeKey != nil || c.collections != nil || c.fragmentation != nil || c.full != nil || c.churn > 0 || c.json || c.gcKeys+c.gcHashes+c.loadKeys+c.idle+c.vectors+c.verifyMB+len(c.starts)+len(c.snapshots)+len(c.search) > 0 || c.sustain > 0 {
 			return b.runData(ctx, h, c, out)
 		}
 		for _, part := range []struct {
@@ -422,6 +429,11 @@ func (b *bencher) runData(ctx context.Context, h *testenv.Program, c config, out
 	}
 	if c.fragmentation != nil {
 		if err := b.runFragmentation(ctx, h, c, out); err != nil {
+			return err
+		}
+	}
+	if c.full != nil {
+		if err := b.runFull(ctx, h, c, out); err != nil {
 			return err
 		}
 	}

@@ -37,6 +37,13 @@ func TestChurn(t *testing.T) {
 	}
 }
 
+func TestFullNode(t *testing.T) {
+	report := reportOf(t, "-full", "indexed hashes", "-data-shares", "70", "-scale", "0.01")
+	if !regexp.MustCompile(`\n\| indexed hashes \| 70 \| 6 (\| [1-9]\d* ){4}\| equal \|`).MatchString(report) {
+		t.Errorf("the row is missing or incomplete:\n%s", report)
+	}
+}
+
 func TestNodeStaysWithinTheSizingRule(t *testing.T) {
 	testenv.Measurement(t)
 	const allowed = 529
