@@ -5,7 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/redoubtdb/redoubt/control/reconcile"
 	"github.com/redoubtdb/redoubt/etcdfence"
@@ -46,9 +48,30 @@ func (w *Worker) seedOf(uris []string) seed {
 			files = append(files, f)
 			paths = append(paths, "/dev/fd/"+strconv.Itoa(child.FirstExtraFile+i))
 		}
-		return run(g.between(downloadShare, 1), files, paths)
+		err := run(g.between(downloadShare, 1), files, paths)
+		return nameFiles(err, paths, uris)
 	}
 }
+
+// nameFiles replaces the paths in a child's error, which are only its file descriptors, with the files' URIs.
+func nameFiles(err error, paths, uris []string) error {
+	if err == nil {
+		return nil
+	}
+	var pairs []string
+	for i, path := range slices.Backward(paths) { // /dev/fd/30 must be tried before /dev/fd/3
+		pairs = append(pairs, path, uris[i])
+	}
+	return rewordedError{err, strings.NewReplacer(pairs...).Replace(err.Error())}
+}
+
+type rewordedError struct {
+	cause error
+	text  string
+}
+
+func (e rewordedError) Error() string { return e.text }
+func (e rewordedError) Unwrap() error { return e.cause }
 
 // Initialize begins a shard. With files, they are fetched and imported; RDB that cannot
 // be read is reconcile.ErrPermanent.

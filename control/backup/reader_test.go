@@ -9,6 +9,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/aws/aws-sdk-go-v2/service/s3"
+
 	"github.com/redoubtdb/redoubt/control/backup"
 	"github.com/redoubtdb/redoubt/control/reconcile"
 	"github.com/redoubtdb/redoubt/control/spec"
@@ -85,5 +87,22 @@ func TestCleanUpKeepsTheRetention(t *testing.T) {
 			t.Errorf("want %q: %v", want, err)
 		}
 		b.depose()
+	}
+}
+
+func TestBadFileFailsTheCreationByName(t *testing.T) {
+	testenv.Extended(t)
+	t.Parallel()
+	b, ctx := newBench(t), t.Context()
+	for name, content := range map[string]string{"empty": "", "truncated": "REDIS0011\xfa"} {
+		key := name + ".rdb"
+		_, err := b.s3.Client().PutObject(ctx, &s3.PutObjectInput{Bucket: &b.s3.Bucket, Key: &key, Body: strings.NewReader(content)})
+		must(t, err)
+
+		uri := "s3://" + b.s3.Bucket + "/" + key
+		err = b.Initialize(ctx, name, 0, []string{uri}, func(string) {})
+		if !errors.Is(err, reconcile.ErrPermanent) || !strings.Contains(err.Error(), uri) || strings.Contains(err.Error(), "/dev/fd") {
+			t.Errorf("%s: got %v, want a permanent error that names %s", name, err, uri)
+		}
 	}
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/redoubtdb/redoubt/node/command"
 	"github.com/redoubtdb/redoubt/s3segments"
 	"github.com/redoubtdb/redoubt/snapshot"
+	"github.com/redoubtdb/redoubt/snapshot/aof"
 	"github.com/redoubtdb/redoubt/snapshot/rdb"
 	"github.com/redoubtdb/redoubt/wal"
 )
@@ -38,6 +39,7 @@ const (
 // permanentErrors recur until an operator intervenes.
 var permanentErrors = []error{
 	rdb.ErrCorrupt, rdb.ErrNewerVersion, rdb.ErrUnsupported, rdb.ErrTooLarge, rdb.ErrDuplicate,
+	aof.ErrCorrupt, aof.ErrUnsupported, aof.ErrIncomplete, aof.ErrAmbiguous,
 	snapshot.ErrNewerFormat, snapshot.ErrNameTaken, snapshot.ErrEtcdBehind, snapshot.ErrForked, snapshot.ErrDataLeft, snapshot.ErrOutOfReach,
 	command.ErrBadEffect, wal.ErrNewerFormat, s3segments.ErrNotOwner, etcdfence.ErrSharded,
 }
