@@ -66,7 +66,7 @@ func (a *API) follow(ctx context.Context, r *request, of route, c *wire.Resource
 	case tooLarge != nil:
 		return streamTooLarge(tooLarge)
 	case errors.Is(err, changes.ErrBusy):
-		return busy("other streams with values, deltas or snapshot are using the changes-memory: try again, close one, or raise it with `redoubt server set --changes-memory`")
+		return streamBusy(err)
 	case errors.Is(err, changes.ErrOptions), errors.Is(err, logread.ErrBeyond):
 		return malformed("%v", err)
 	case errors.Is(err, changes.ErrGone), errors.Is(err, changes.ErrOtherLog):

@@ -1881,6 +1881,7 @@ components:
         errors: {type: array, items: {$ref: "#/components/schemas/FieldProblem"}}
         version: {type: integer, description: "For `/problems/version`: the resource's current version"}
         operation: {type: string, description: "For `/problems/deleting`: the operation to wait for"}
+        resume: {type: string, description: "For `/problems/busy`: the position at which a change stream would have begun. Pass it as `from` in the next attempt, to miss no change"}
     FieldProblem:
       type: object
       properties:

@@ -24,6 +24,7 @@ type refusal struct {
 	kind, title string
 	detail      string
 	retryAfter  int // seconds; 0: not said
+	resume      string
 }
 
 func (e *refusal) Error() string { return e.detail }
@@ -77,6 +78,7 @@ func problemOf(err error) (p wire.Problem, retryAfter int, known bool) {
 	case errors.As(err, &refused):
 		set(refused.status, refused.kind, refused.title)
 		retryAfter = refused.retryAfter
+		p.Resume = refused.resume
 	case errors.As(err, &problems):
 		set(http.StatusUnprocessableEntity, wire.ProblemInvalid, "Invalid fields")
 		p.Errors = problems

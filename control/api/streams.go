@@ -1,6 +1,7 @@
 package api
 
 import (
+	"errors"
 	"fmt"
 	"net/http"
 	"sync"
@@ -35,7 +36,7 @@ func newStreams(memory bytesize.Size) *streams {
 	return s
 }
 
-func busy(format string, args ...any) error {
+func busy(format string, args ...any) *refusal {
 	return &refusal{status: http.StatusServiceUnavailable, kind: wire.ProblemBusy, title: "Busy", detail: fmt.Sprintf(format, args...), retryAfter: 5}
 }
 
@@ -55,6 +56,16 @@ func (s *streams) take(token string) (done func(), err error) {
 			delete(s.of, token)
 		}
 	}, nil
+}
+
+// streamBusy refuses or ends a stream that lacks memory because of other streams.
+func streamBusy(err error) error {
+	refused := busy("other streams with values, deltas or snapshot are using the changes-memory: try again, close one, or raise it with `redoubt server set --changes-memory`")
+	waiting, ok := errors.AsType[*changes.BusyError](err)
+	if ok && !waiting.Start.Snapshot { // a later snapshot misses nothing
+		refused.resume = waiting.Start.String()
+	}
+	return refused
 }
 
 // streamTooLarge refuses or ends a stream that exceeds --changes-memory by itself.

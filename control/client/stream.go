@@ -98,6 +98,11 @@ func (c *Client) stream(ctx context.Context, k call, fn func(Line) error) error 
 	var body io.ReadCloser
 	err := c.retry(ctx, k, func(request []byte) (err error) {
 		body, err = c.send(reading, k, request)
+		refused, ok := errors.AsType[*Error](err)
+		if ok && refused.Resume != "" {
+			// In the next attempt, "now" would skip the changes in between.
+			k.query.Set("from", refused.Resume)
+		}
 		return err
 	})
 	if err != nil {

@@ -21,6 +21,8 @@ type Problem struct {
 	Version int64 `json:"version,omitempty"`
 	// Operation that has to end first, of ProblemDeleting.
 	Operation string `json:"operation,omitempty"`
+	// Resume is where a change stream would have begun, of ProblemBusy. A retry from there misses nothing.
+	Resume string `json:"resume,omitempty"`
 }
 
 // Types of problems.

@@ -35,6 +35,7 @@ func (data) CheckFiles(_ context.Context, uris []string) (refused, missing spec.
 }
 
 // Changes lacks memory for some patterns: "large" and "crowded" at once, and "growing" after its change.
+// "waiting" lacks it only from "now", which is after entry 7, and otherwise delivers the entry after its start.
 func (data) Changes(ctx context.Context, _ string, _ []string, o changes.Options, deliver func(changes.Batch) error) error {
 	tooLarge := &changes.TooLargeError{Size: 7 << 28, Limit: 1 << 30}
 	switch {
@@ -44,6 +45,14 @@ func (data) Changes(ctx context.Context, _ string, _ []string, o changes.Options
 		return tooLarge
 	case slices.Contains(o.Match, "crowded"):
 		return changes.ErrBusy
+	case slices.Contains(o.Match, "waiting") && o.From.String() == "now":
+		return &changes.BusyError{Start: changes.Position{Entry: wal.Position{Seq: 7, Epoch: 1}}}
+	case slices.Contains(o.Match, "waiting"):
+		start, err := changes.ParsePosition(o.From.String())
+		if err != nil {
+			return err
+		}
+		return deliver(changes.Batch{Changes: []changes.Change{{Seq: start.Entry.Seq + 1}}})
 	}
 	if err := deliver(changes.Batch{Changes: []changes.Change{{Seq: 1}}}); err != nil || o.Once {
 		return err

@@ -17,6 +17,15 @@ const (
 // ErrBusy is the error for a stream that would fit into its Budget without the other streams.
 var ErrBusy = errors.New("other streams are using the memory")
 
+// BusyError is the ErrBusy of a stream that has not begun.
+type BusyError struct {
+	// Start is where it would have begun. A later attempt from "now" would miss the changes in between.
+	Start Position
+}
+
+func (e *BusyError) Error() string { return ErrBusy.Error() }
+func (e *BusyError) Unwrap() error { return ErrBusy }
+
 // TooLargeError is the error for a stream that exceeds its Budget by itself.
 type TooLargeError struct {
 	// Size is what the stream needs now. It may need more later.

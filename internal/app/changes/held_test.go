@@ -262,7 +262,7 @@ func TestStreamIsRefusedBeforeItLoads(t *testing.T) {
 	o.Match = []string{"c*"}
 	first, err := s.Open(t.Context(), o)
 	must(t, err)
-	if _, err := read(t, s, "now", o); !errors.Is(err, ErrBusy) {
+	if _, err := read(t, s, "now", o); !errors.Is(err, ErrBusy) || !errors.As(err, new(*BusyError)) {
 		t.Errorf("beside another stream: %v", err)
 	}
 	first.Close()

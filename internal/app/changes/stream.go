@@ -30,7 +30,7 @@ type Stream struct {
 
 // Open finds where a stream begins, and loads the data if the stream needs it.
 //
-// Errors: ErrOptions, ErrGone, ErrOtherLog, *TooLargeError, ErrBusy, logread.ErrBeyond, etcdfence.ErrNotInitialized, those of storage.
+// Errors: ErrOptions, ErrGone, ErrOtherLog, *TooLargeError, *BusyError, logread.ErrBeyond, etcdfence.ErrNotInitialized, those of storage.
 func (s *Source) Open(ctx context.Context, o Options) (_ *Stream, err error) {
 	if err := o.Check(); err != nil {
 		return nil, err
@@ -58,6 +58,9 @@ func (s *Source) Open(ctx context.Context, o Options) (_ *Stream, err error) {
 	err = st.openReaders(ctx, o.From.after != nil)
 	if err == nil {
 		err = st.loadData(ctx, st.start.Snapshot)
+	}
+	if errors.Is(err, ErrBusy) {
+		err = &BusyError{Start: st.start}
 	}
 	if err != nil {
 		st.Close()
