@@ -162,7 +162,9 @@ func (d *decider) initialize() (usable []int) {
 	a := StartJob{Key: "initialize/0", Kind: InitializeShard, Shards: c.NumShards, Snapshot: c.SnapshotName, URIs: c.SnapshotURIs}
 	switch {
 	case missing, d.clusterMode && d.in.Jobs[a.Key].Running: // the topology may have been read before the job wrote it
-		d.pend("%s", StartJob{Kind: a.Kind, Shards: a.Shards})
+		if !d.in.Jobs[a.Key].Running { // a running job is listed with its progress
+			d.pend("%s", StartJob{Kind: a.Kind, Shards: a.Shards})
+		}
 		if j := d.job(a); j.Permanent {
 			d.failed = j.Err
 		}
@@ -181,8 +183,10 @@ func (d *decider) job(a StartJob) Job {
 		d.block("%s: %s", a, j.Err)
 	}
 	switch {
+	case j.Running && j.Progress != "":
+		d.pend("%s: %s", a, j.Progress)
 	case j.Running:
-		d.pend("%s %s", a, j.Progress)
+		d.pend("%s", a)
 	case j.Permanent, j.Done:
 	case wait > 0:
 		d.wake(wait)

@@ -115,7 +115,7 @@ func (d *decider) endpoint() {
 	case own.At(d.in.Cluster.Spec.EndpointPorts) != *own:
 		d.moveEndpoint(own)
 	case !d.reached() && !d.wasTold(own) && d.in.Now.Sub(d.servesSince()) < reachPatience:
-		d.pend("every host must be able to reach the nodes")
+		d.pend("waiting for all hosts to reach the nodes")
 		d.wake(time.Second)
 	}
 }

@@ -139,8 +139,8 @@ func (p *Progress) Count(doing string, done, total int64) {
 		p.Set("%s", doing)
 		return
 	}
-	status := p.observe(doing, progress.Share(done, total))
-	p.Set("%s, %d%% (%d of %d)%s", doing, status.Percent(), done, total, status.Suffix())
+	// The counts would mean little, because some are bytes, some entries and some passes.
+	p.Set("%s, %v", doing, p.observe(doing, progress.Share(done, total)))
 }
 
 // observe estimates the time that a job has left. The pace of the job before it says nothing about it.

@@ -260,7 +260,8 @@ func (o *restoreOptions) planAndApply(ctx context.Context, cmd *cobra.Command, b
 func explainResult(w io.Writer, r restore.Result, err error) error {
 	switch {
 	case errors.Is(err, restore.ErrMemory):
-		return fmt.Errorf("%w, and nothing was evicted for it\nRaise maxmemory or free memory and continue with --resume, or give up with --cancel", err)
+		return fmt.Errorf("%w, and nothing was evicted for it\nRaise maxmemory (on servers, with `redoubt cluster update NAME --node-memory SIZE`) or free memory.\n"+
+			"Then continue with --resume, or give up with --cancel", err)
 	case err != nil && r.State == restore.Unfinished:
 		// Not a part of the error, which is replaced after Ctrl-C.
 		fmt.Fprintln(w, "The restore is unfinished. Continue it with --resume, or give up with --cancel.")
