@@ -65,6 +65,7 @@ func TestProgramsRun(t *testing.T) {
 // The configuration files of a release are read: each key of node, agent and control.
 func TestConfigurationIsRead(t *testing.T) {
 	values := map[string]string{"": "true", "int": "1", "uint": "1", "string": "x", "strings": "x", "stringArray": "x=http://127.0.0.1:2379", "size": "1MiB", "duration": "1s"}
+	values["stringToString"] = "segment-age=1s"
 	for _, r := range Releases(t) {
 		released := ParseSurface(r.Read(surfaceFile))
 		for _, command := range []string{"node", "agent", "control"} {
