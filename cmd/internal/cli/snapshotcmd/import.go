@@ -13,7 +13,9 @@ import (
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/output"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/target"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/usage"
+	"github.com/redoubtdb/redoubt/control/spec"
 	"github.com/redoubtdb/redoubt/etcdfence"
+	"github.com/redoubtdb/redoubt/internal/app/machine/home"
 	"github.com/redoubtdb/redoubt/internal/app/recovery"
 	"github.com/redoubtdb/redoubt/node/keyspace"
 	"github.com/redoubtdb/redoubt/snapshot"
@@ -44,6 +46,8 @@ its key in --encryption-key.
 With --shards the new cluster is sharded. The keys are divided by hash slot, whatever
 number of shards they come from, and every shard gets all functions, scripts and index
 definitions. If the command is interrupted, run it again.
+
+On a server, the snapshot is encrypted if those of the installation's new clusters are.
 
 The command needs space in --temp-dir for all the data, and 512 MiB of memory plus a few
 times the largest value. Append-only files are replayed in memory, so they need enough
@@ -99,6 +103,9 @@ To seed a "redoubt dev" from a file, use "redoubt dev --import FILE.rdb".
 				return err
 			}
 		}
+		if err := adoptServerEncryption(s); err != nil {
+			return err
+		}
 		began := time.Now()
 		p := output.NewProgress(cmd.ErrOrStderr(), "importing")
 		o.Progress, o.Shard, o.Files = p.Snapshot, s.Shard, args
@@ -111,18 +118,49 @@ To seed a "redoubt dev" from a file, use "redoubt dev --import FILE.rdb".
 			return output.JSON(cmd.OutOrStdout(), in)
 		}
 		describe.Import(cmd.OutOrStdout(), in, time.Since(began))
-		with := ""
-		if o.Databases > keyspace.DefaultDatabases {
-			with = fmt.Sprintf(", with --%s %d", flags.Databases, o.Databases)
-		}
-		if o.Shards > 1 {
-			fmt.Fprintf(cmd.OutOrStdout(), "Shards 0 to %d will start from this snapshot: start their nodes in cluster mode (--cluster-enabled)%s.\n\n", o.Shards-1, with)
-		} else {
-			fmt.Fprintf(cmd.OutOrStdout(), "Shard %d will start from this snapshot: start its nodes%s.\n\n", s.Shard, with)
-		}
+		fmt.Fprintf(cmd.OutOrStdout(), "%s\n\n", nextStep(s, o))
 		return printManifest(cmd.OutOrStdout(), s, in.Manifest)
 	})
 	return cmd
+}
+
+// adoptServerEncryption encrypts the snapshot if the server's installation does that for a new cluster.
+func adoptServerEncryption(s *target.Session) error {
+	if !s.OnServer || s.Sources.From["encrypt-snapshots"] != flags.FromDefault || s.Master == nil {
+		return nil
+	}
+	state, err := home.Find().Load()
+	if err != nil {
+		return err
+	}
+	if state.Shared.Defaults >= spec.DefaultsV2 {
+		s.Encryption.Snapshots = true
+	}
+	return nil
+}
+
+// nextStep says how to start the cluster that an import has seeded.
+func nextStep(s *target.Session, o snapshot.ImportOptions) string {
+	manyDatabases := o.Databases > keyspace.DefaultDatabases
+	if s.OnServer {
+		create := "redoubt cluster create " + s.Conn.Cluster
+		if o.Shards > 1 {
+			create += fmt.Sprintf(" --num-shards %d", o.Shards)
+		}
+		if manyDatabases {
+			create += fmt.Sprintf(" --set %s=%d", flags.Databases, o.Databases)
+		}
+		return fmt.Sprintf("The cluster will start from this snapshot: run `%s --wait`, with a --node-memory that fits the data.", create)
+	}
+
+	with := ""
+	if manyDatabases {
+		with = fmt.Sprintf(", with --%s %d", flags.Databases, o.Databases)
+	}
+	if o.Shards > 1 {
+		return fmt.Sprintf("Shards 0 to %d will start from this snapshot: start their nodes in cluster mode (--cluster-enabled)%s.", o.Shards-1, with)
+	}
+	return fmt.Sprintf("Shard %d will start from this snapshot: start its nodes%s.", s.Shard, with)
 }
 
 // importError adds what to do about it.
