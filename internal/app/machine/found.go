@@ -80,6 +80,7 @@ func (s *setup) found(ctx context.Context) error {
 		return err
 	}
 	shared.Defaults, shared.FinalSnapshots = record.Defaults, record.FinalSnapshots
+	shared.MemoryReserve = record.MemoryReserve
 	record.EndpointAddress = cmp.Or(shared.EndpointAddress, record.EndpointAddress)
 	shared.Key, shared.EndpointAddress = cmp.Or(shared.Key, record.Key), record.EndpointAddress
 	if err := home.PlaceKey(shared.Key, s.secrets.MasterKey); err != nil {
@@ -116,7 +117,7 @@ func foundEtcd(ctx context.Context, dir home.Dir, s home.State, generation int, 
 
 // newRecord creates the secrets of a new installation.
 func (s *setup) newRecord(ctx context.Context) (*founding.Record, error) {
-	record := &founding.Record{Key: "file:" + s.dir.Path(home.MasterKey), Defaults: spec.NewestDefaults, FinalSnapshots: true}
+	record := &founding.Record{Key: "file:" + s.dir.Path(home.MasterKey), Defaults: spec.NewestDefaults, FinalSnapshots: true, MemoryReserve: memoryReserve}
 	if _, err := os.Stat(s.dir.Path(home.MasterKey)); s.request.Key == "" && errors.Is(err, fs.ErrNotExist) {
 		key := make([]byte, 32)
 		rand.Read(key)

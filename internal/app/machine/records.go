@@ -47,6 +47,7 @@ func restoreRecords(ctx context.Context, bucket founding.Bucket, state home.Stat
 	record := founding.Record{
 		Generation: state.View.Generation - 1, // Claim writes the next one
 		Key:        shared.Key, EndpointAddress: shared.EndpointAddress, Defaults: shared.Defaults, FinalSnapshots: shared.FinalSnapshots,
+		MemoryReserve: shared.MemoryReserve,
 	}
 	if err := record.Wrap(ctx, keys, secrets.Authorities); err != nil {
 		return false, err

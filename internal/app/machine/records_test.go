@@ -24,6 +24,7 @@ func TestEmptiedBucketGetsItsRecordsAgain(t *testing.T) {
 			var secrets home.Secrets
 			secrets.Authorities, secrets.MasterKey, secrets.Revision = cas, key.Encode(), revision
 			state.Shared.Key, state.Shared.FinalSnapshots = "file:/master.key", true
+			state.Shared.MemoryReserve = memoryReserve
 			for _, state.View.Generation = range []int{2, 3} { // the second finds a record
 				if restored, err := restoreRecords(ctx, bucket, state, secrets); err != nil || restored != (state.View.Generation == 2) {
 					t.Fatalf("generation %d: %v, %v", state.View.Generation, restored, err)
@@ -32,7 +33,7 @@ func TestEmptiedBucketGetsItsRecordsAgain(t *testing.T) {
 
 			record, noRecord := bucket.Latest(ctx)
 			latest, err := bucket.LatestRevision(ctx)
-			if err = errors.Join(noRecord, err); err != nil || record.Generation != 2 || !record.FinalSnapshots || latest.Number != revision {
+			if err = errors.Join(noRecord, err); err != nil || record.Generation != 2 || !record.FinalSnapshots || record.MemoryReserve != memoryReserve || latest.Number != revision {
 				t.Fatalf("%+v, revision %d, %v", record, latest.Number, err)
 			}
 			var rebuild setup

@@ -71,7 +71,7 @@ func (s *services) args(name string, state home.State, cert string, own map[stri
 
 func (s *services) agentArgs(state home.State) []string {
 	metrics, _, _ := MetricsAddresses(state.Settings.MetricsListen)
-	memory := cmp.Or(int64(state.Settings.Memory), (node.AvailableMemory()/4*3)>>20<<20)
+	memory := cmp.Or(int64(state.Settings.Memory), memoryForNodes(node.AvailableMemory(), state.Shared.MemoryReserve))
 	return s.args("agent", state, home.HostCert, map[string]string{
 		"host-id": state.Self.Name, "az": state.Self.AZ, "address": state.Self.Address, "memory": strconv.FormatInt(memory, 10),
 		"no-clock-failover": "true", // see rolemove.DecidePrimary

@@ -13,7 +13,7 @@ const (
 	roomToGrow  = 1.2 // maxmemory for each byte of data, as in its example
 	dataShare   = 0.7
 	nodeReserve = 100 << 20
-	nodesShare  = 0.75
+	nodesShare  = 0.75    // of a server below 19 GiB
 	diskReserve = 8 << 30 // for etcd, and the space that jobs leave free
 )
 

@@ -85,6 +85,23 @@ func (m *machine) hasDefaults(version int) {
 	}
 }
 
+// hasFixedReserve checks that the server has the memory reserve of a new installation.
+func (m *machine) hasFixedReserve() {
+	m.t.Helper()
+	if got := m.State().Shared.MemoryReserve; got != 4<<30 {
+		m.t.Errorf("server %s has a reserve of %d bytes, want 4 GiB", m.Name, got)
+	}
+}
+
+// importsEncrypted seeds a cluster from a file, without any flag for encryption.
+func (m *machine) importsEncrypted() {
+	m.t.Helper()
+	file := filepath.Join(m.t.TempDir(), "appendonly.aof")
+	must(m.t, os.WriteFile(file, []byte("*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$1\r\nv\r\n"), 0o600))
+	said := m.Run(0, "snapshot", "import", file, "--cluster", "imported", "--shards", "2")
+	contains(m.t, said, "encrypted, as the file is", "redoubt cluster create imported --num-shards 2 --wait")
+}
+
 // application keeps the login and the CA that the cluster was created with.
 type application struct {
 	options *redis.Options

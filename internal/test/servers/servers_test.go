@@ -73,6 +73,7 @@ func TestMembership(t *testing.T) {
 	d.AwaitServers("Redundant", "d worker ready")
 	app := d.createShop()
 	d.hasDefaults(spec.DefaultsV2)
+	d.hasFixedReserve()
 	d.refusesMissingKey("a, b, c, d")
 	app.write(b)
 	contains(t, c.Run(0, "cluster", "show", "shop"), "file:"+a.Dir.Path(home.MasterKey))
@@ -250,6 +251,9 @@ func TestOneMachine(t *testing.T) {
 	app := a.createShop("--num-replicas-per-shard", "0")
 	app.write(a)
 
+	step("an import is encrypted like a new cluster's snapshots")
+	a.importsEncrypted()
+
 	step("an idle server is quiet")
 	a.becomesQuiet()
 
@@ -281,6 +285,7 @@ func TestOneMachine(t *testing.T) {
 	a.Run(0, "recover", "--all", "--yes", "--accept-loss")
 	app.write(a)
 	a.hasDefaults(spec.DefaultsV2)
+	a.hasFixedReserve()
 	if tokens := a.Run(0, "token", "ls"); strings.Contains(tokens, "on server a") {
 		t.Errorf("the lost machine's token is valid again:\n%s", tokens)
 	}

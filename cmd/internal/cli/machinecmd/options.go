@@ -89,7 +89,7 @@ func (o *options) addFlags(set *pflag.FlagSet) {
 	set.StringVar(&o.Self.Name, "name", "", "unique name of this server (default: the host name)")
 	set.StringVar(&o.Self.Address, "address", "", "IP address at which clients and other servers reach this one (default: detected)")
 	set.StringVar(&o.Self.AZ, "az", "", "availability zone of this server (default: its name)")
-	set.Var(&o.Settings.Memory, "memory", "total memory for the nodes on this server (default: three quarters of its memory)")
+	set.Var(&o.Settings.Memory, "memory", "total memory for the nodes on this server (default: three quarters of its memory, or in a new installation about 95% of what remains after 4GiB, if that is more)")
 	set.StringVar(&o.Settings.Ports, "ports", "", "port range for nodes and endpoints (default 6379-6479)")
 	set.IntVar(&o.Settings.APIPort, "api-port", 0, fmt.Sprintf("port of the API and the web console (default %d)", machine.DefaultAPIPort))
 	set.IntVar(&o.Self.EtcdPort, "etcd-port", 0, fmt.Sprintf("first of three ports between servers: etcd's clients, etcd's peers, and joins (default %d)", machine.DefaultEtcdPort))

@@ -45,6 +45,7 @@ type Record struct {
 	EndpointAddress string            `json:"endpoint_address,omitempty"`
 	Defaults        int               `json:"defaults,omitempty"`        // as in home.Shared
 	FinalSnapshots  bool              `json:"final_snapshots,omitempty"` // as in home.Shared
+	MemoryReserve   int64             `json:"memory_reserve,omitempty"`  // as in home.Shared
 	Authorities     masterkey.Wrapped `json:"authorities"`
 }
 

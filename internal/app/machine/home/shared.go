@@ -35,6 +35,9 @@ type Shared struct {
 	// FinalSnapshots is the control planes' --final-snapshots, also fixed then. It is no part of Defaults, because a
 	// standby inherits that version, and an older region would reject a new one.
 	FinalSnapshots bool `json:"final_snapshots,omitempty"`
+	// MemoryReserve is what a large server keeps for its other processes, in bytes. It is fixed then too, and for the
+	// same reason no part of Defaults. It is 0 in an installation that an earlier release has founded.
+	MemoryReserve int64 `json:"memory_reserve,omitempty"`
 	// Key names the master key: awskms:ARN, or file:PATH in the first machine's directory. Clusters' specs refer to it,
 	// so every machine keeps the key at that path.
 	Key string `json:"key"`
