@@ -51,11 +51,24 @@ func (l *lines) begin() {
 func (l *lines) batch(ctx context.Context, b changes.Batch) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	if l.torn {
+		return errReaderGone
+	}
+
 	first, before := l.resume == "", l.changes
 	var text []byte
 	for i := range b.Changes {
-		if text = b.Changes[i].AppendJSON(text); len(text) >= piece/2 || i == len(b.Changes)-1 {
-			if err := l.write(ctx, text); err != nil {
+		for part := range b.Changes[i].JSONParts() {
+			if len(text) >= piece {
+				if err := l.writePart(ctx, text); err != nil {
+					return err
+				}
+				text = text[:0]
+			}
+			text = append(text, part...)
+		}
+		if len(text) >= piece/2 || i == len(b.Changes)-1 {
+			if err := l.writePart(ctx, text); err != nil {
 				return err
 			}
 			text, l.resume, l.changes = text[:0], b.Changes[i].Position.String(), before+int64(i)+1
@@ -100,6 +113,11 @@ func (l *lines) write(ctx context.Context, text []byte) error {
 	if l.torn {
 		return errReaderGone
 	}
+	return l.writePart(ctx, text)
+}
+
+// writePart writes text that may begin or end within a line.
+func (l *lines) writePart(ctx context.Context, text []byte) error {
 	for part := range slices.Chunk(text, piece) {
 		if ctx.Err() != nil {
 			return context.Cause(ctx)
@@ -109,8 +127,8 @@ func (l *lines) write(ctx context.Context, text []byte) error {
 		if _, err := l.w.Write(part); err != nil || l.control.Flush() != nil {
 			return errReaderGone
 		}
+		l.torn = part[len(part)-1] != '\n'
 	}
-	l.torn = false
 	_ = l.control.SetWriteDeadline(time.Time{}) // HTTP/2 would reset a stream that is idle then
 	return nil
 }

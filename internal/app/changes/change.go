@@ -32,6 +32,9 @@
 package changes
 
 import (
+	"bytes"
+	"iter"
+	"slices"
 	"time"
 
 	"github.com/redoubtdb/redoubt/internal/data/datatype"
@@ -68,7 +71,40 @@ type Effect struct {
 }
 
 // AppendJSON appends the change as a line.
-func (c *Change) AppendJSON(dst []byte) []byte { return append(append(dst, JSON(c)...), '\n') }
+func (c *Change) AppendJSON(dst []byte) []byte {
+	for part := range c.JSONParts() {
+		dst = append(dst, part...)
+	}
+	return dst
+}
+
+// JSONParts yields the change's line with at most one effect in each part. In a snapshot, one change has a whole key,
+// and encoding it at once would take several times the value's memory.
+func (c *Change) JSONParts() iter.Seq[[]byte] {
+	return func(yield func([]byte) bool) {
+		if len(c.Effects) <= 1 {
+			yield(append(JSON(c), '\n'))
+			return
+		}
+
+		// Without values, the effects are the last field.
+		head := *c
+		head.Effects, head.Values = []Effect{}, nil
+		part := bytes.TrimSuffix(JSON(&head), []byte("]}"))
+		for i := range c.Effects {
+			if !yield(part) || !yield(JSON(&c.Effects[i])) {
+				return
+			}
+			part = []byte(",")
+		}
+
+		if len(c.Values) > 0 {
+			yield(slices.Concat([]byte(`],"values":`), JSON(c.Values), []byte("}\n")))
+			return
+		}
+		yield([]byte("]}\n"))
+	}
+}
 
 // size is about how many bytes the change takes.
 func (c *Change) size() int {

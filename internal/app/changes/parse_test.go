@@ -2,6 +2,7 @@ package changes
 
 import (
 	"bytes"
+	"strings"
 	"testing"
 )
 
@@ -18,12 +19,17 @@ func TestParseChange(t *testing.T) {
 
 func FuzzParseChange(f *testing.F) {
 	f.Add([]byte(movedLine))
+	withoutValues, _, _ := strings.Cut(movedLine, `,"values"`)
+	f.Add([]byte(withoutValues + "}"))
 	f.Fuzz(func(t *testing.T, line []byte) {
 		c, err := ParseChange(line)
 		if err != nil {
 			return
 		}
 		once := c.AppendJSON(nil)
+		if whole := append(JSON(&c), '\n'); !bytes.Equal(once, whole) {
+			t.Errorf("the parts give %s, not %s", once, whole)
+		}
 		if again, err := ParseChange(once); err != nil || !bytes.Equal(again.AppendJSON(nil), once) {
 			t.Errorf("%s changes when it is read again: %v", once, err)
 		}

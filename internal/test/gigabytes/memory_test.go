@@ -35,7 +35,7 @@ func (p process) role() role {
 		return nodeRole
 	case p.command == "server", p.command == "control", p.command == "agent", p.command == "relay":
 		return serviceRole
-	case strings.HasPrefix(p.command, "snapshot create"):
+	case p.command == "snapshot create", p.command == "snapshot automatic":
 		return builderRole
 	}
 	return commandRole

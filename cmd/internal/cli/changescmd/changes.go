@@ -1,6 +1,7 @@
 package changescmd
 
 import (
+	"bufio"
 	"context"
 	"errors"
 	"fmt"
@@ -241,7 +242,7 @@ func (o *changesOptions) summary(c *countingSink) string {
 
 func (o *changesOptions) sink(cmd *cobra.Command, s *target.Session, stream string) (changesSink, error) {
 	o.format.fitTo(cmd.OutOrStdout())
-	printer := &changePrinter{w: cmd.OutOrStdout(), format: &o.format, log: s.Log}
+	printer := &changePrinter{w: bufio.NewWriterSize(cmd.OutOrStdout(), 256<<10), format: &o.format, log: s.Log}
 	switch {
 	case o.toPostgres():
 		return postgres.New(o.to, o.table, stream, s.Log)

@@ -1,6 +1,7 @@
 package changescmd
 
 import (
+	"bufio"
 	"cmp"
 	"fmt"
 	"io"
@@ -44,10 +45,18 @@ func (f *changeFormat) explain(w io.Writer) {
 	}
 }
 
-func (f *changeFormat) append(dst []byte, c *changes.Change) []byte {
+// write prints a change effect by effect, because one change may have a whole large key. It does not flush w.
+func (f *changeFormat) write(w *bufio.Writer, c *changes.Change) error {
 	if f.json {
-		return c.AppendJSON(dst)
+		for part := range c.JSONParts() {
+			if _, err := w.Write(part); err != nil {
+				return err
+			}
+		}
+		return nil
 	}
+
+	dst := w.AvailableBuffer()
 	head, indent := fmt.Sprintf("%s %d", moment.Format(c.Time), c.Seq), ""
 	if c.Shard != nil {
 		head = fmt.Sprintf("%s %d:%d", moment.Format(c.Time), *c.Shard, c.Seq)
@@ -64,6 +73,10 @@ func (f *changeFormat) append(dst []byte, c *changes.Change) []byte {
 		for i := range e.Deltas {
 			dst = f.appendDelta(fmt.Appendf(dst, "%s %s~ ", head, indent), &e.Deltas[i])
 		}
+		if _, err := w.Write(dst); err != nil {
+			return err
+		}
+		dst = w.AvailableBuffer()
 	}
 	if len(c.Effects) > 1 {
 		dst = fmt.Appendf(dst, "%s EXEC\n", head)
@@ -71,7 +84,8 @@ func (f *changeFormat) append(dst []byte, c *changes.Change) []byte {
 	for i := range c.Values {
 		dst = f.appendValue(fmt.Appendf(dst, "%s = ", head), &c.Values[i])
 	}
-	return dst
+	_, err := w.Write(dst)
+	return err
 }
 
 func (f *changeFormat) appendCommand(dst []byte, args []changes.Bytes) []byte {

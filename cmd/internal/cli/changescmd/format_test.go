@@ -1,7 +1,9 @@
 package changescmd
 
 import (
+	"bufio"
 	"bytes"
+	"errors"
 	"os"
 	"slices"
 	"strings"
@@ -28,7 +30,7 @@ func TestLongChangesAreShortenedOnlyOnATerminal(t *testing.T) {
 	var f changeFormat
 	var note bytes.Buffer
 	f.fitTo(terminal)
-	text := f.append(nil, c)
+	text := printed(t, &f, c)
 	f.explain(&note)
 	if len(text) > 8<<10 || !utf8.Valid(text) {
 		t.Errorf("%d bytes on a terminal, valid UTF-8: %t", len(text), utf8.Valid(text))
@@ -42,8 +44,39 @@ func TestLongChangesAreShortenedOnlyOnATerminal(t *testing.T) {
 	full.fitTo(terminal)
 	asJSON.fitTo(terminal)
 	for _, f := range []changeFormat{piped, full, asJSON} {
-		if text := f.append(nil, c); len(text) < 4<<20 || f.shortened {
+		if text := printed(t, &f, c); len(text) < 4<<20 || f.shortened {
 			t.Errorf("%+v: %d bytes", f, len(text))
+		}
+	}
+}
+
+func printed(t *testing.T, f *changeFormat, c *changes.Change) []byte {
+	var text bytes.Buffer
+	w := bufio.NewWriter(&text)
+	err := errors.Join(f.write(w, c), w.Flush())
+	if err != nil {
+		t.Fatal(err)
+	}
+	return text.Bytes()
+}
+
+// largestWrite is a writer that keeps the size of its largest write.
+type largestWrite int
+
+func (l *largestWrite) Write(p []byte) (int, error) {
+	*l = max(*l, largestWrite(len(p)))
+	return len(p), nil
+}
+
+func TestLargeKeyIsPrintedEffectByEffect(t *testing.T) {
+	const size = 10_000
+	push := changes.Effect{Command: []changes.Bytes{[]byte("RPUSH"), []byte("jobs"), bytes.Repeat([]byte("x"), size)}}
+	c := &changes.Change{Cause: changes.CauseSnapshot, Effects: slices.Repeat([]changes.Effect{push}, 100)}
+	for _, f := range []changeFormat{{}, {json: true}} {
+		var largest largestWrite
+		err := f.write(bufio.NewWriter(&largest), c)
+		if err != nil || largest == 0 || largest > 2*size {
+			t.Errorf("%+v: a write of %d bytes, %v", f, largest, err)
 		}
 	}
 }

@@ -110,7 +110,7 @@ func (o *historyOptions) run(cmd *cobra.Command, s *target.Session, _ []string) 
 		if onTerminal {
 			wipe()
 		}
-		if _, err := out.Write(o.format.append(nil, c)); err != nil || !onTerminal {
+		if err := o.format.write(out, c); err != nil || !onTerminal {
 			return err
 		}
 		return out.Flush()

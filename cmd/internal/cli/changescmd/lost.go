@@ -34,8 +34,7 @@ func (o *changesOptions) printLost(ctx context.Context, cmd *cobra.Command, sour
 	out, notes, count := bufio.NewWriter(cmd.OutOrStdout()), cmd.ErrOrStderr(), 0
 	r, err := source.Lost(ctx, o.promotion, o.Options, func(c *changes.Change) error {
 		count++
-		_, err := out.Write(o.format.append(out.AvailableBuffer(), c))
-		return err
+		return o.format.write(out, c)
 	})
 	if err := errors.Join(err, out.Flush()); err != nil {
 		return err

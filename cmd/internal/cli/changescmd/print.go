@@ -1,8 +1,8 @@
 package changescmd
 
 import (
+	"bufio"
 	"context"
-	"io"
 	"log/slog"
 
 	"github.com/redoubtdb/redoubt/internal/app/changes"
@@ -10,7 +10,7 @@ import (
 
 // changePrinter is a changes.Sink that stores no position, and says it at the end.
 type changePrinter struct {
-	w      io.Writer
+	w      *bufio.Writer
 	format *changeFormat
 	log    *slog.Logger
 	at     *changes.Position
@@ -24,11 +24,12 @@ func (p *changePrinter) Begin(_ context.Context, at changes.Position) error {
 }
 
 func (p *changePrinter) Deliver(_ context.Context, b changes.Batch) error {
-	var text []byte
 	for i := range b.Changes {
-		text = p.format.append(text, &b.Changes[i])
+		if err := p.format.write(p.w, &b.Changes[i]); err != nil {
+			return err
+		}
 	}
-	_, err := p.w.Write(text)
+	err := p.w.Flush()
 	if err == nil {
 		p.at = &b.To
 	}
