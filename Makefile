@@ -65,7 +65,7 @@ operator: tools ## operator actions and mistakes on three servers and a standby 
 	REDOUBT_TEST_SEED=$(SEED) go test -count=1 -v -timeout 0 -run TestCampaign ./internal/test/operator $(if $(STORES),-stores $(STORES)) $(if $(STEPS),-steps $(STEPS),-duration $(or $(DURATION),30m))
 
 migration: tools ## import from a redis-server under writes, with kills on both sides, and switch (KEYS=5000000 ROUNDS=2 SEED=)
-	REDOUBT_TEST_ROUNDS=$(or $(ROUNDS),2) REDOUBT_TEST_SEED=$(SEED) go test -count=1 -v -timeout 0 -run TestProof ./internal/app/importer -keys $(KEYS)
+	REDOUBT_TEST_ROUNDS=$(or $(ROUNDS),2) REDOUBT_TEST_SEED=$(SEED) go test -count=1 -v -timeout 0 -run TestProof ./internal/jobs/importer -keys $(KEYS)
 
 faults: tools ## break a cluster in every way and judge what clients saw (DURATION=30m SEED=1 ROUNDS= LAPS= SCALE= THINK= ZONES=1ms SHARDS=3 ETCDS=2 ONLY= BROKEN=all)
 	@go run ./internal/test/faults $(call flag,duration,DURATION) $(call flag,seed,SEED) $(call flag,rounds,ROUNDS) $(call flag,laps,LAPS) \

@@ -41,8 +41,8 @@
 //	unannounced-tokens/<id>      a --bootstrap token, until it is in the audit log
 //	deletions/<cluster>/...      objects that are being deleted (package backup)
 //	tasks/, claims/, last-task   snapshots that other control planes run (package control/internal/spread)
-//	state                        the record of the copy in object storage (package internal/app/recovery/controlstate)
-//	findings/<name>              what the leader has found wrong (package internal/app/health)
+//	state                        the record of the copy in object storage (package internal/control/controlstate)
+//	findings/<name>              what the leader has found wrong (package internal/health)
 //	ca/<cluster>                 the certificate authority of a cluster with TLS
 //
 // Package internal/etcd/etcdauth defines the permissions on these keys.

@@ -24,14 +24,21 @@ func TestMapOfPackages(t *testing.T) {
 	_, rest, _ = strings.Cut(rest, "```\n")
 	list, _, _ := strings.Cut(rest, "\n```")
 	row, imports, used := readRows(list), readImports(t), map[string]bool{}
-	rowOf := func(p string) int {
+	// folderOf returns the name in the map that covers a package or lies above a folder.
+	folderOf := func(p string) string {
 		for ; p != "."; p = path.Dir(p) {
-			if row[p] > 0 {
-				used[p] = true
-				return row[p]
+			if row[p] > 0 && p != "node" && p != "snapshot" {
+				return p
 			}
 		}
-		return 0
+		return ""
+	}
+	rowOf := func(p string) int {
+		if row[p] == 0 {
+			p = folderOf(p)
+		}
+		used[p] = true
+		return row[p]
 	}
 	for from, all := range imports {
 		if isTestSupport(from) {
@@ -49,6 +56,9 @@ func TestMapOfPackages(t *testing.T) {
 	for p := range row {
 		if !used[p] {
 			t.Errorf("the map names %s, which has no package", p)
+		}
+		if outer := folderOf(path.Dir(p)); outer != "" {
+			t.Errorf("the map names both %s and %s: move one, so that each folder lies on one level", outer, p)
 		}
 	}
 }

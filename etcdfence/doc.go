@@ -17,7 +17,7 @@
 //	moves/<id>                       a request to move slots, with cancelled, status and progress below it
 //	placement/<nnnn>                 the name of a shard's etcd cluster; absent: main
 //	pauses/<id>                      for how long primaries should start no append, see Cut; on a lease
-//	reshard                          the last resharding job, see package internal/app/reshard
+//	reshard                          the last resharding job, see package internal/jobs/reshard
 //	export                           the targets that an export has promoted; it outlives the cluster
 //	upgrade                          JSON level.Hold: the format level that shards may rise to
 //	users/<name>                     JSON User; only read here, the control plane writes them
@@ -38,7 +38,7 @@
 //	shards/<nnnn>/log/<seq>          one wal entry; seq as 20 decimal digits
 //	shards/<nnnn>/pieces/<seq>-<i>   512 KiB of a large entry, see Pieces; i as 10 digits
 //	shards/<nnnn>/handover           JSON Handover, on the primary's lease
-//	shards/<nnnn>/verify/            record, request and reports/<name>, see package internal/storage/verdict
+//	shards/<nnnn>/verify/            record, request and reports/<name>, see package internal/history/verdict
 //
 // The log keys form the head. It starts right after sealed.seq and has no holes, so the log's tail is
 // sealed.seq plus the number of log keys. The sealed key is created with the shard and never deleted. A

@@ -13,7 +13,7 @@ import (
 // ErrReshardChanged reports that the resharding job is no longer at the revision that the caller has read.
 var ErrReshardChanged = errors.New("the resharding job has changed")
 
-// reshardKey holds the last resharding job. Its value belongs to package internal/app/reshard.
+// reshardKey holds the last resharding job. Its value belongs to package internal/jobs/reshard.
 func (c *Cluster) reshardKey() string {
 	return strings.TrimSuffix(c.folders.nodes, "nodes/") + "reshard"
 }

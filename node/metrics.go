@@ -5,7 +5,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/redoubtdb/redoubt/internal/storage/verdict"
+	"github.com/redoubtdb/redoubt/internal/history/verdict"
 	"github.com/redoubtdb/redoubt/node/internal/memory/defrag"
 	"github.com/redoubtdb/redoubt/node/internal/ops/metrics"
 	"github.com/redoubtdb/redoubt/s3segments"

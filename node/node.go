@@ -13,8 +13,8 @@ import (
 
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/base/memlimit"
-	"github.com/redoubtdb/redoubt/internal/storage/rescue"
-	"github.com/redoubtdb/redoubt/internal/storage/snapsocket"
+	"github.com/redoubtdb/redoubt/internal/history/rescue"
+	"github.com/redoubtdb/redoubt/internal/history/snapsocket"
 	"github.com/redoubtdb/redoubt/node/internal/cluster"
 	"github.com/redoubtdb/redoubt/node/internal/coord/kept"
 	"github.com/redoubtdb/redoubt/node/internal/coord/membership"

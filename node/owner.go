@@ -8,7 +8,7 @@ import (
 
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/cadence"
-	"github.com/redoubtdb/redoubt/internal/storage/ownership"
+	"github.com/redoubtdb/redoubt/internal/history/ownership"
 	"github.com/redoubtdb/redoubt/s3segments"
 	"github.com/redoubtdb/redoubt/snapshot"
 )

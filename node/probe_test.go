@@ -16,7 +16,7 @@ import (
 
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/crypto/pki"
-	"github.com/redoubtdb/redoubt/internal/storage/region/writable"
+	"github.com/redoubtdb/redoubt/internal/region/writable"
 	"github.com/redoubtdb/redoubt/internal/telemetry/audit"
 	"github.com/redoubtdb/redoubt/internal/telemetry/insight"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"

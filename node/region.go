@@ -10,8 +10,8 @@ import (
 
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/base/printable"
-	"github.com/redoubtdb/redoubt/internal/storage/region/bucketfeed"
-	"github.com/redoubtdb/redoubt/internal/storage/region/pairing/pairstore"
+	"github.com/redoubtdb/redoubt/internal/region/bucketfeed"
+	"github.com/redoubtdb/redoubt/internal/region/pairing/pairstore"
 	"github.com/redoubtdb/redoubt/node/internal/coord/standby"
 	"github.com/redoubtdb/redoubt/s3segments"
 	"github.com/redoubtdb/redoubt/snapshot"

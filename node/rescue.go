@@ -13,7 +13,7 @@ import (
 	"github.com/redoubtdb/redoubt/internal/base/printable"
 	"github.com/redoubtdb/redoubt/internal/cadence"
 	"github.com/redoubtdb/redoubt/internal/etcd/etcderr"
-	"github.com/redoubtdb/redoubt/internal/storage/rescue"
+	"github.com/redoubtdb/redoubt/internal/history/rescue"
 	"github.com/redoubtdb/redoubt/node/internal/ops/repair"
 	"github.com/redoubtdb/redoubt/s3segments"
 	"github.com/redoubtdb/redoubt/wal"

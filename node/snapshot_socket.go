@@ -4,7 +4,7 @@ import (
 	"context"
 	"io"
 
-	"github.com/redoubtdb/redoubt/internal/storage/snapsocket"
+	"github.com/redoubtdb/redoubt/internal/history/snapsocket"
 	"github.com/redoubtdb/redoubt/internal/telemetry/audit"
 	"github.com/redoubtdb/redoubt/snapshot"
 )

@@ -21,7 +21,7 @@
 //	shards/<nnnn>/spills/<seq>-<epoch>.entry            one entry too large for etcd
 //	shards/<nnnn>/owners/<generation>.json              the owner of the shard's objects
 //	shards/<nnnn>/keys/                                 see package internal/crypto/keyring
-//	shards/<nnnn>/rescue/                               see package internal/storage/rescue
+//	shards/<nnnn>/rescue/                               see package internal/history/rescue
 //
 // The shard number nnnn has 4 decimal digits, and first, last, seq and generation have 20. The epoch is that
 // of the primary that wrote the object. A segment is written once, with If-None-Match: *, and never changed.
@@ -93,7 +93,7 @@
 //	20     4    number of entries
 //
 // Filter, from format 3 on: all that is between index and trailer, see package
-// internal/storage/keyfilter, with its CRC in the last 4 bytes.
+// internal/dataset/keyfilter, with its CRC in the last 4 bytes.
 //
 // Trailer, the object's last 32 bytes:
 //
@@ -118,7 +118,7 @@
 // etcd fences the primaries of one cluster, and knows nothing of a cluster with the same name in another
 // etcd. So a shard's prefix has owner records: JSON objects with consecutive generations, each written once
 // with If-None-Match: *. The highest generation owns the prefix, and its ID is also in the owner's etcd
-// (internal/storage/ownership). A cluster that is rebuilt in a new etcd takes over by writing the next
+// (internal/history/ownership). A cluster that is rebuilt in a new etcd takes over by writing the next
 // generation. If the old cluster is still running, it must lose no entries:
 //
 //	old owner                        new owner

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/redoubtdb/redoubt/internal/storage/damage"
+	"github.com/redoubtdb/redoubt/internal/bucket/damage"
 	"github.com/redoubtdb/redoubt/s3segments"
 )
 

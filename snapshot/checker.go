@@ -9,7 +9,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/redoubtdb/redoubt/internal/storage/damage"
+	"github.com/redoubtdb/redoubt/internal/bucket/damage"
 	"github.com/redoubtdb/redoubt/s3segments"
 	"github.com/redoubtdb/redoubt/wal"
 )

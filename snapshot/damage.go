@@ -9,8 +9,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/redoubtdb/redoubt/internal/bucket/damage"
 	"github.com/redoubtdb/redoubt/internal/storage/bucketkeys"
-	"github.com/redoubtdb/redoubt/internal/storage/damage"
 	"github.com/redoubtdb/redoubt/s3segments"
 )
 

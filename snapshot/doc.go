@@ -8,7 +8,7 @@
 //
 //	snapshots/<name>/<nnnn>.rdb      shard nnnn's data
 //	snapshots/<name>/manifest.json   published last; without it there is no snapshot
-//	snapshots/_damage/               what a scrub has found, see package internal/storage/damage
+//	snapshots/_damage/               what a scrub has found, see package internal/bucket/damage
 //	gc/<time>.json                   what a clean-up planned to delete, and why
 //	removed/<nnnn>.json              the Tombstone of a removed shard whose log was deleted
 //	aside/<name>/                    objects that a recovery set aside, and recovery-<nnnn>.json

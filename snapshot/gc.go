@@ -6,8 +6,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/redoubtdb/redoubt/internal/history/rescue"
 	"github.com/redoubtdb/redoubt/internal/storage/bucketkeys"
-	"github.com/redoubtdb/redoubt/internal/storage/rescue"
 	"github.com/redoubtdb/redoubt/s3segments"
 )
 

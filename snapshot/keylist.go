@@ -7,9 +7,9 @@ import (
 	"fmt"
 	"io"
 
-	"github.com/redoubtdb/redoubt/internal/storage/logread"
-	"github.com/redoubtdb/redoubt/internal/storage/logslice"
-	"github.com/redoubtdb/redoubt/internal/storage/spool"
+	"github.com/redoubtdb/redoubt/internal/history/logread"
+	"github.com/redoubtdb/redoubt/internal/history/logslice"
+	"github.com/redoubtdb/redoubt/internal/history/spool"
 	"github.com/redoubtdb/redoubt/node/keyspace"
 	"github.com/redoubtdb/redoubt/snapshot/internal/merge"
 	"github.com/redoubtdb/redoubt/wal"

@@ -11,8 +11,8 @@ import (
 
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/base/moment"
-	"github.com/redoubtdb/redoubt/internal/storage/damage"
-	"github.com/redoubtdb/redoubt/internal/storage/logread"
+	"github.com/redoubtdb/redoubt/internal/bucket/damage"
+	"github.com/redoubtdb/redoubt/internal/history/logread"
 	"github.com/redoubtdb/redoubt/s3segments"
 	"github.com/redoubtdb/redoubt/wal"
 )

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/redoubtdb/redoubt/internal/app/storeaccess"
+	"github.com/redoubtdb/redoubt/internal/control/storeaccess"
 	"github.com/redoubtdb/redoubt/internal/test/iam"
 )
 

@@ -23,7 +23,7 @@ import (
 	"github.com/redoubtdb/redoubt/control/internal/preflight"
 	"github.com/redoubtdb/redoubt/internal/base/backoff"
 	"github.com/redoubtdb/redoubt/internal/base/bytesize"
-	"github.com/redoubtdb/redoubt/internal/crypto/keywrap"
+	"github.com/redoubtdb/redoubt/internal/control/keywrap"
 	"github.com/redoubtdb/redoubt/s3segments"
 )
 

@@ -16,7 +16,7 @@ import (
 	"github.com/redoubtdb/redoubt/control/fleet"
 	"github.com/redoubtdb/redoubt/control/spec"
 	"github.com/redoubtdb/redoubt/etcdfence"
-	"github.com/redoubtdb/redoubt/internal/storage/snapsocket"
+	"github.com/redoubtdb/redoubt/internal/history/snapsocket"
 	"github.com/redoubtdb/redoubt/internal/telemetry/metricsserver"
 )
 

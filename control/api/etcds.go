@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/redoubtdb/redoubt/control/wire"
-	"github.com/redoubtdb/redoubt/internal/app/etcdregistry"
+	"github.com/redoubtdb/redoubt/internal/control/etcdregistry"
 	"github.com/redoubtdb/redoubt/internal/etcd/etcdset"
 )
 

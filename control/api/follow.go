@@ -14,8 +14,8 @@ import (
 	"github.com/redoubtdb/redoubt/control/token"
 	"github.com/redoubtdb/redoubt/control/wire"
 	"github.com/redoubtdb/redoubt/etcdfence"
-	"github.com/redoubtdb/redoubt/internal/app/changes"
-	"github.com/redoubtdb/redoubt/internal/storage/logread"
+	"github.com/redoubtdb/redoubt/internal/history/logread"
+	"github.com/redoubtdb/redoubt/internal/jobs/changes"
 )
 
 // recheckEvery is how often a stream's token and cluster are looked at again.

@@ -15,9 +15,9 @@ import (
 	"github.com/redoubtdb/redoubt/control/wire"
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/etcd/userrules"
-	"github.com/redoubtdb/redoubt/internal/storage/region/pairing"
-	"github.com/redoubtdb/redoubt/internal/storage/region/pairing/fitness"
-	"github.com/redoubtdb/redoubt/internal/storage/region/pairing/pairstore"
+	"github.com/redoubtdb/redoubt/internal/region/pairing"
+	"github.com/redoubtdb/redoubt/internal/region/pairing/fitness"
+	"github.com/redoubtdb/redoubt/internal/region/pairing/pairstore"
 )
 
 // dryRun makes the handler of a change answer with a wire.Plan instead. Dry runs have their own routes, because an older

@@ -10,7 +10,7 @@ import (
 	"github.com/redoubtdb/redoubt/control/internal/regions"
 	"github.com/redoubtdb/redoubt/control/spec"
 	"github.com/redoubtdb/redoubt/control/wire"
-	"github.com/redoubtdb/redoubt/internal/app/region"
+	"github.com/redoubtdb/redoubt/internal/jobs/region"
 )
 
 func (a *API) regionRoutes() []route {

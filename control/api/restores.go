@@ -10,8 +10,8 @@ import (
 	"github.com/redoubtdb/redoubt/control/internal/restores"
 	"github.com/redoubtdb/redoubt/control/spec"
 	"github.com/redoubtdb/redoubt/control/wire"
-	"github.com/redoubtdb/redoubt/internal/app/restore"
-	"github.com/redoubtdb/redoubt/internal/app/restore/restorejob"
+	"github.com/redoubtdb/redoubt/internal/control/restorejob"
+	"github.com/redoubtdb/redoubt/internal/jobs/restore"
 	"github.com/redoubtdb/redoubt/snapshot"
 )
 

@@ -11,9 +11,9 @@ import (
 	"github.com/redoubtdb/redoubt/control/token"
 	"github.com/redoubtdb/redoubt/control/wire"
 	"github.com/redoubtdb/redoubt/etcdfence"
+	"github.com/redoubtdb/redoubt/internal/region/pairing"
+	"github.com/redoubtdb/redoubt/internal/region/pairing/pairstore"
 	"github.com/redoubtdb/redoubt/internal/storage/bucketkeys"
-	"github.com/redoubtdb/redoubt/internal/storage/region/pairing"
-	"github.com/redoubtdb/redoubt/internal/storage/region/pairing/pairstore"
 	"github.com/redoubtdb/redoubt/internal/test/stores"
 	"github.com/redoubtdb/redoubt/s3segments"
 )

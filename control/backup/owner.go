@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/redoubtdb/redoubt/control/reconcile"
-	"github.com/redoubtdb/redoubt/internal/storage/ownership"
+	"github.com/redoubtdb/redoubt/internal/history/ownership"
 	"github.com/redoubtdb/redoubt/s3segments"
 	"github.com/redoubtdb/redoubt/snapshot"
 )

@@ -26,7 +26,7 @@ import (
 	"github.com/redoubtdb/redoubt/control/fleet"
 	"github.com/redoubtdb/redoubt/control/reconcile"
 	"github.com/redoubtdb/redoubt/internal/base/wallclock"
-	"github.com/redoubtdb/redoubt/internal/crypto/keywrap"
+	"github.com/redoubtdb/redoubt/internal/control/keywrap"
 	"github.com/redoubtdb/redoubt/internal/crypto/pki"
 )
 

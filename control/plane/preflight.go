@@ -10,7 +10,7 @@ import (
 	"github.com/redoubtdb/redoubt/control/api"
 	"github.com/redoubtdb/redoubt/control/fleet"
 	"github.com/redoubtdb/redoubt/control/internal/preflight"
-	"github.com/redoubtdb/redoubt/internal/app/health"
+	"github.com/redoubtdb/redoubt/internal/health"
 )
 
 var errDown = errors.New("it is down")

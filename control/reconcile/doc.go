@@ -38,7 +38,7 @@
 // # Shards
 //
 // The topology in etcd says which shards there are, and the nodes follow it. Their numbers have gaps, and need not
-// include 0. Only a resharding job (internal/app/reshard) changes the topology. It creates each new shard before it
+// include 0. Only a resharding job (internal/jobs/reshard) changes the topology. It creates each new shard before it
 // lists it, and marks a shard as removed once it has no slots. So no decision here can stop a shard that has data.
 //
 // Repairs run in all shards at once. Planned steps run in one shard at a time, and end with failovers that

@@ -3,7 +3,7 @@ package reconcile
 import (
 	"slices"
 
-	"github.com/redoubtdb/redoubt/internal/storage/verdict"
+	"github.com/redoubtdb/redoubt/internal/history/verdict"
 )
 
 // awaitRepair reports whether the shard's nodes disagree with each other or with the log, or storage cannot restore the data.

@@ -3,7 +3,7 @@ package aof
 import (
 	"testing"
 
-	"github.com/redoubtdb/redoubt/internal/storage/leftout"
+	"github.com/redoubtdb/redoubt/internal/dataset/leftout"
 	"github.com/redoubtdb/redoubt/internal/test/searchdata"
 )
 

@@ -13,7 +13,7 @@ import (
 	"testing"
 	"testing/fstest"
 
-	"github.com/redoubtdb/redoubt/internal/storage/leftout"
+	"github.com/redoubtdb/redoubt/internal/dataset/leftout"
 )
 
 // smallRDB has the key a, and no checksum.

@@ -1,7 +1,7 @@
 package aof
 
 import (
-	"github.com/redoubtdb/redoubt/internal/storage/sourceindex"
+	"github.com/redoubtdb/redoubt/internal/dataset/sourceindex"
 	"github.com/redoubtdb/redoubt/node/command"
 	"github.com/redoubtdb/redoubt/snapshot/rdb"
 )

@@ -11,7 +11,7 @@ import (
 // Every command in the advice of a health condition exists, and accepts its flags and arguments.
 func TestHealthAdviceParses(t *testing.T) {
 	t.Parallel()
-	files, _ := filepath.Glob("../../../internal/app/health/*.go")
+	files, _ := filepath.Glob("../../../internal/health/*.go")
 	values, checked := strings.NewReplacer(" SIZE", " 1GiB", " NAME", " name", " N", " 1", "%d", "1"), 0
 	for _, file := range files {
 		source, err := os.ReadFile(file)

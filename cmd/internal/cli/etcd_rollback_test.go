@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/devcmd"
-	"github.com/redoubtdb/redoubt/internal/app/dev"
-	"github.com/redoubtdb/redoubt/internal/app/recovery"
+	"github.com/redoubtdb/redoubt/internal/dev"
+	"github.com/redoubtdb/redoubt/internal/jobs/recovery"
 	"github.com/redoubtdb/redoubt/snapshot"
 )
 

@@ -17,8 +17,8 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/exit"
-	"github.com/redoubtdb/redoubt/internal/app/restore"
-	"github.com/redoubtdb/redoubt/internal/app/restore/restorejob"
+	"github.com/redoubtdb/redoubt/internal/control/restorejob"
+	"github.com/redoubtdb/redoubt/internal/jobs/restore"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 )
 

@@ -15,7 +15,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/exit"
-	"github.com/redoubtdb/redoubt/internal/app/restore"
+	"github.com/redoubtdb/redoubt/internal/jobs/restore"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 )
 

@@ -5,6 +5,7 @@ import (
 
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/apicmd"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/changescmd"
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/componentcmd"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/devcmd"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/etcdcmd"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/exit"
@@ -12,7 +13,6 @@ import (
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/failovercmd"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/flags"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/importcmd"
-	"github.com/redoubtdb/redoubt/cmd/internal/cli/machinecmd"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/mirrorcmd"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/recovercmd"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/regioncmd"
@@ -59,12 +59,12 @@ hand also need --etcd and --store, which a command's --help-all describes.
 			root.AddCommand(c)
 		}
 	}
-	add("Main commands", machinecmd.New(), apicmd.NewCluster(), statuscmd.NewStatus(), statuscmd.NewDoctor(), apicmd.NewSettings(machinecmd.Settings), apicmd.NewUser(),
+	add("Main commands", servercmd.New(), apicmd.NewCluster(), statuscmd.NewStatus(), statuscmd.NewDoctor(), apicmd.NewSettings(servercmd.Settings), apicmd.NewUser(),
 		snapshotcmd.New(), restorecmd.New(), failovercmd.New(), upgradecmd.New(), importcmd.New(), devcmd.New())
 	add("Second region", regioncmd.NewStandby(), regioncmd.NewSwitchover(), regioncmd.NewPromote())
 	add("Data and recovery", changescmd.NewHistory(), changescmd.NewChanges(), exportcmd.New(), verifycmd.New(), repaircmd.New(), recovercmd.New(), walcmd.New())
 	add("Administration", apicmd.NewACL(), apicmd.NewToken(), apicmd.NewParameterGroup(), apicmd.NewOperation(), apicmd.NewEvent(), reshardcmd.New(), etcdcmd.New(), storecmd.New())
-	add("Components and other deployments", servercmd.NewRelay(), servercmd.NewNode(), servercmd.NewAgent(), servercmd.NewControl(), mirrorcmd.New(),
+	add("Components and other deployments", componentcmd.NewRelay(), componentcmd.NewNode(), componentcmd.NewAgent(), componentcmd.NewControl(), mirrorcmd.New(),
 		apicmd.NewHost(), statuscmd.NewHealth())
 	root.AddCommand(newVersion(), devcmd.NewChild(), restorecmd.NewJob())
 	acceptClusterEitherWay(root)

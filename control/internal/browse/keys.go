@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/redoubtdb/redoubt/internal/base/respreply"
-	"github.com/redoubtdb/redoubt/internal/data/datatype"
+	"github.com/redoubtdb/redoubt/internal/dataset/datatype"
 	"github.com/redoubtdb/redoubt/node/keyspace"
 )
 

@@ -11,8 +11,8 @@ import (
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/base/bytesize"
 	"github.com/redoubtdb/redoubt/internal/config"
+	"github.com/redoubtdb/redoubt/internal/region/mirror"
 	"github.com/redoubtdb/redoubt/internal/storage/autosnap"
-	"github.com/redoubtdb/redoubt/internal/storage/region/mirror"
 )
 
 func (s State) maxMemory() bytesize.Size { return spec.MaxMemory(s.DefaultsVersion, s.NodeMemory) }

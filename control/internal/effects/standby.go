@@ -6,7 +6,7 @@ import (
 
 	"github.com/redoubtdb/redoubt/control/spec"
 	"github.com/redoubtdb/redoubt/control/wire"
-	"github.com/redoubtdb/redoubt/internal/storage/region/pairing/fitness"
+	"github.com/redoubtdb/redoubt/internal/region/pairing/fitness"
 )
 
 // OfStandby says which changes of a primary its standby follows, and which must be repeated there. The standby's report

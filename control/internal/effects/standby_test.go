@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/redoubtdb/redoubt/control/spec"
-	"github.com/redoubtdb/redoubt/internal/storage/region/pairing/fitness"
+	"github.com/redoubtdb/redoubt/internal/region/pairing/fitness"
 )
 
 func TestEffectsOnTheStandby(t *testing.T) {

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/control/wire"
-	"github.com/redoubtdb/redoubt/internal/app/health"
+	"github.com/redoubtdb/redoubt/internal/health"
 	"github.com/redoubtdb/redoubt/node/observer"
 )
 

@@ -19,7 +19,7 @@ import (
 
 	"github.com/redoubtdb/redoubt/control/wire"
 	"github.com/redoubtdb/redoubt/etcdfence"
-	"github.com/redoubtdb/redoubt/internal/app/health"
+	"github.com/redoubtdb/redoubt/internal/health"
 	"github.com/redoubtdb/redoubt/node/observer"
 	"github.com/redoubtdb/redoubt/s3segments"
 )

@@ -4,8 +4,8 @@ import (
 	"context"
 
 	"github.com/redoubtdb/redoubt/control/wire"
-	"github.com/redoubtdb/redoubt/internal/app/health"
-	"github.com/redoubtdb/redoubt/internal/app/health/probe"
+	"github.com/redoubtdb/redoubt/internal/health"
+	"github.com/redoubtdb/redoubt/internal/health/probe"
 )
 
 // Probes probes a managed cluster's endpoint on every machine.

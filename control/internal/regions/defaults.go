@@ -5,7 +5,7 @@ import (
 
 	"github.com/redoubtdb/redoubt/control/spec"
 	"github.com/redoubtdb/redoubt/internal/base/bytesize"
-	"github.com/redoubtdb/redoubt/internal/storage/region/pairing/fitness"
+	"github.com/redoubtdb/redoubt/internal/region/pairing/fitness"
 )
 
 // sourceDefaults is what a source's catalog offers to a new standby. Older versions read and write only the Heritage.

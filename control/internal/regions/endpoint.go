@@ -9,7 +9,7 @@ import (
 	"github.com/redoubtdb/redoubt/control/fleet"
 	"github.com/redoubtdb/redoubt/control/reconcile"
 	"github.com/redoubtdb/redoubt/control/spec"
-	"github.com/redoubtdb/redoubt/internal/storage/region/pairing/fitness"
+	"github.com/redoubtdb/redoubt/internal/region/pairing/fitness"
 )
 
 // endpointOf reads how clients connect to a cluster in this region.

@@ -7,7 +7,7 @@ import (
 
 	"github.com/redoubtdb/redoubt/control/fleet"
 	"github.com/redoubtdb/redoubt/control/spec"
-	"github.com/redoubtdb/redoubt/internal/storage/region/pairing/fitness"
+	"github.com/redoubtdb/redoubt/internal/region/pairing/fitness"
 )
 
 func TestStandbyInheritsTheEndpoint(t *testing.T) {

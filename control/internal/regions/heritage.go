@@ -12,7 +12,7 @@ import (
 	"github.com/redoubtdb/redoubt/control/store"
 	"github.com/redoubtdb/redoubt/control/wire"
 	"github.com/redoubtdb/redoubt/internal/base/backoff"
-	"github.com/redoubtdb/redoubt/internal/storage/region/mirror"
+	"github.com/redoubtdb/redoubt/internal/region/mirror"
 )
 
 // heritageKey holds sourceDefaults in the catalog's Extra. A catalog with settings and without it has the zero value.

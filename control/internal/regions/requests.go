@@ -7,9 +7,9 @@ import (
 
 	"github.com/redoubtdb/redoubt/control/spec"
 	"github.com/redoubtdb/redoubt/control/wire"
-	"github.com/redoubtdb/redoubt/internal/app/region"
-	"github.com/redoubtdb/redoubt/internal/storage/region/pairing"
-	"github.com/redoubtdb/redoubt/internal/storage/region/pairing/fitness"
+	"github.com/redoubtdb/redoubt/internal/jobs/region"
+	"github.com/redoubtdb/redoubt/internal/region/pairing"
+	"github.com/redoubtdb/redoubt/internal/region/pairing/fitness"
 )
 
 // Step is a method of region.Region that changes the pair.

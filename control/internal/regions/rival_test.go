@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"github.com/redoubtdb/redoubt/control/spec"
-	"github.com/redoubtdb/redoubt/internal/storage/region/pairing"
+	"github.com/redoubtdb/redoubt/internal/region/pairing"
 )
 
 func TestDecideRival(t *testing.T) {

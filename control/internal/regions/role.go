@@ -10,9 +10,9 @@ import (
 	"github.com/redoubtdb/redoubt/control/reconcile"
 	"github.com/redoubtdb/redoubt/control/spec"
 	"github.com/redoubtdb/redoubt/control/wire"
-	"github.com/redoubtdb/redoubt/internal/storage/region/mirror"
-	"github.com/redoubtdb/redoubt/internal/storage/region/pairing"
-	"github.com/redoubtdb/redoubt/internal/storage/region/pairing/pairstore"
+	"github.com/redoubtdb/redoubt/internal/region/mirror"
+	"github.com/redoubtdb/redoubt/internal/region/pairing"
+	"github.com/redoubtdb/redoubt/internal/region/pairing/pairstore"
 )
 
 // Region implements reconcile.Regions.

@@ -19,10 +19,10 @@ import (
 
 	"github.com/redoubtdb/redoubt/control/spec"
 	"github.com/redoubtdb/redoubt/control/store"
-	"github.com/redoubtdb/redoubt/internal/app/region"
+	"github.com/redoubtdb/redoubt/internal/jobs/region"
+	"github.com/redoubtdb/redoubt/internal/region/mirror"
+	"github.com/redoubtdb/redoubt/internal/region/pairing/fitness"
 	"github.com/redoubtdb/redoubt/internal/storage/autosnap"
-	"github.com/redoubtdb/redoubt/internal/storage/region/mirror"
-	"github.com/redoubtdb/redoubt/internal/storage/region/pairing/fitness"
 	"github.com/redoubtdb/redoubt/s3segments"
 )
 

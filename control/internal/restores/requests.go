@@ -11,10 +11,10 @@ import (
 	"github.com/redoubtdb/redoubt/control/reconcile"
 	"github.com/redoubtdb/redoubt/control/store"
 	"github.com/redoubtdb/redoubt/control/wire"
-	"github.com/redoubtdb/redoubt/internal/app/restore"
-	"github.com/redoubtdb/redoubt/internal/app/restore/restorejob"
-	"github.com/redoubtdb/redoubt/internal/app/restore/restorewire"
 	"github.com/redoubtdb/redoubt/internal/base/moment"
+	"github.com/redoubtdb/redoubt/internal/control/restorejob"
+	"github.com/redoubtdb/redoubt/internal/control/restorewire"
+	"github.com/redoubtdb/redoubt/internal/jobs/restore"
 )
 
 const (

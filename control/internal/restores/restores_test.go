@@ -10,7 +10,7 @@ import (
 
 	"github.com/redoubtdb/redoubt/control/internal/etcdtest"
 	"github.com/redoubtdb/redoubt/control/wire"
-	"github.com/redoubtdb/redoubt/internal/app/restore"
+	"github.com/redoubtdb/redoubt/internal/jobs/restore"
 )
 
 // Restores of running clusters are tested in cmd/internal/cli.

@@ -24,11 +24,11 @@ import (
 
 	"github.com/redoubtdb/redoubt/control/store"
 	"github.com/redoubtdb/redoubt/control/wire"
-	"github.com/redoubtdb/redoubt/internal/app/restore"
-	"github.com/redoubtdb/redoubt/internal/app/restore/restorejob"
 	"github.com/redoubtdb/redoubt/internal/base/child"
+	"github.com/redoubtdb/redoubt/internal/control/restorejob"
 	"github.com/redoubtdb/redoubt/internal/crypto/keyring"
-	"github.com/redoubtdb/redoubt/internal/storage/clusterlog"
+	"github.com/redoubtdb/redoubt/internal/history/clusterlog"
+	"github.com/redoubtdb/redoubt/internal/jobs/restore"
 	"github.com/redoubtdb/redoubt/s3segments"
 )
 

@@ -109,7 +109,7 @@ func (v Variant) Scripted() bool {
 }
 
 // Regional reports whether the variant shows only in a pair of regions. It is left to the enumeration of
-// interleavings in internal/storage/region/pairing.
+// interleavings in internal/region/pairing.
 func (i Info) Regional() bool { return i.Invariant == 23 || i.Invariant == 24 }
 
 // All lists the variants, in the order of what they break.

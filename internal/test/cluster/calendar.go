@@ -11,7 +11,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/redoubtdb/redoubt/internal/app/machine/home"
+	"github.com/redoubtdb/redoubt/internal/server/home"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 )
 

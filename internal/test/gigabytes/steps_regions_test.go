@@ -6,7 +6,7 @@ import (
 	"os"
 	"testing"
 
-	"github.com/redoubtdb/redoubt/internal/app/machine/home"
+	"github.com/redoubtdb/redoubt/internal/server/home"
 )
 
 // startWest installs the second region, with one server for the standby and one for a new cluster.

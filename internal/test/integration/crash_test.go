@@ -8,7 +8,7 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/redoubtdb/redoubt/internal/app/childexit"
+	"github.com/redoubtdb/redoubt/internal/jobs/childexit"
 	"github.com/redoubtdb/redoubt/internal/test/cluster"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 )

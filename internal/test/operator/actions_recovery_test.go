@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/redoubtdb/redoubt/internal/app/machine/home"
+	"github.com/redoubtdb/redoubt/internal/server/home"
 )
 
 // loseEtcd deletes etcd's data under all running servers. The advice must lead to a recovery without any loss.

@@ -9,7 +9,7 @@ import (
 	"testing/fstest"
 	"time"
 
-	"github.com/redoubtdb/redoubt/internal/storage/damage"
+	"github.com/redoubtdb/redoubt/internal/bucket/damage"
 	"github.com/redoubtdb/redoubt/internal/storage/storeurl"
 	"github.com/redoubtdb/redoubt/s3segments"
 )

@@ -10,8 +10,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/redoubtdb/redoubt/internal/storage/damage"
-	"github.com/redoubtdb/redoubt/internal/storage/scrub"
+	"github.com/redoubtdb/redoubt/internal/bucket/damage"
+	"github.com/redoubtdb/redoubt/internal/history/scrub"
 	"github.com/redoubtdb/redoubt/internal/test/cluster"
 )
 

@@ -16,7 +16,7 @@ import (
 
 	apiclient "github.com/redoubtdb/redoubt/control/client"
 	"github.com/redoubtdb/redoubt/control/spec"
-	"github.com/redoubtdb/redoubt/internal/app/machine/home"
+	"github.com/redoubtdb/redoubt/internal/server/home"
 	"github.com/redoubtdb/redoubt/internal/storage/storeurl"
 	"github.com/redoubtdb/redoubt/internal/test/buckets"
 	"github.com/redoubtdb/redoubt/internal/test/cluster"

@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/redoubtdb/redoubt/internal/app/machine/home"
 	"github.com/redoubtdb/redoubt/internal/crypto/pki"
+	"github.com/redoubtdb/redoubt/internal/server/home"
 )
 
 // bootEtcd returns a new host with both packages, and the URL of its empty etcd, which uses the installation's CA.

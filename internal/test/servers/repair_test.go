@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
-	"github.com/redoubtdb/redoubt/internal/app/machine/home"
+	"github.com/redoubtdb/redoubt/internal/server/home"
 	"github.com/redoubtdb/redoubt/internal/telemetry/condition"
 	"github.com/redoubtdb/redoubt/internal/test/runbooks"
 	"github.com/redoubtdb/redoubt/internal/test/snapshottest"

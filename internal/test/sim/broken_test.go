@@ -64,7 +64,7 @@ func TestBrokenVariantsAreFoundByRandomFaults(t *testing.T) {
 			continue // these rounds have one shard; see the enumeration in internal/slot/migration
 		}
 		if v.Regional() {
-			continue // see the enumeration in internal/storage/region/pairing
+			continue // see the enumeration in internal/region/pairing
 		}
 		if v.Variant.Staged() || v.Variant.Scripted() || v.Variant.Enumerated() {
 			continue // see TestBrokenVariantsAreFound and TestBrokenResumptionsAreFound

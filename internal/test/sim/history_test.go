@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
-	"github.com/redoubtdb/redoubt/internal/app/changes"
-	"github.com/redoubtdb/redoubt/internal/app/reshard"
-	"github.com/redoubtdb/redoubt/internal/storage/clusterlog"
+	"github.com/redoubtdb/redoubt/internal/history/clusterlog"
+	"github.com/redoubtdb/redoubt/internal/jobs/changes"
+	"github.com/redoubtdb/redoubt/internal/jobs/reshard"
 )
 
 func (c *moveTest) changeSource() *changes.Source {

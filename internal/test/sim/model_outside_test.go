@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
-	"github.com/redoubtdb/redoubt/internal/app/reshard"
-	"github.com/redoubtdb/redoubt/internal/app/restore"
+	"github.com/redoubtdb/redoubt/internal/jobs/reshard"
+	"github.com/redoubtdb/redoubt/internal/jobs/restore"
 	"github.com/redoubtdb/redoubt/internal/slot"
 	"github.com/redoubtdb/redoubt/internal/slot/migration"
 	"github.com/redoubtdb/redoubt/internal/test/sim/fabric"
@@ -26,7 +26,7 @@ import (
 // what each operation does with it.
 //
 // A new item that clients define needs code in snapshot/rdb/shardstate.go, snapshot/import_split.go,
-// node/internal/coord/movedriver/shared.go and internal/app/restore/definitions.go, and in the model's defineAll, dropAll and read.
+// node/internal/coord/movedriver/shared.go and internal/jobs/restore/definitions.go, and in the model's defineAll, dropAll and read.
 var stateOutsideKeys = map[string]struct {
 	readBy string // the entry of a clusterState that shows it
 	ofLog  bool   // it describes work on one shard's log, and is never copied to another

@@ -16,8 +16,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/redoubtdb/redoubt/internal/history/verdict"
 	"github.com/redoubtdb/redoubt/internal/storage/level"
-	"github.com/redoubtdb/redoubt/internal/storage/verdict"
 	"github.com/redoubtdb/redoubt/internal/test/bubble"
 	"github.com/redoubtdb/redoubt/internal/test/faults/audit"
 	"github.com/redoubtdb/redoubt/node"

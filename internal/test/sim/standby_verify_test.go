@@ -3,7 +3,7 @@ package sim
 import (
 	"testing"
 
-	"github.com/redoubtdb/redoubt/internal/storage/verdict"
+	"github.com/redoubtdb/redoubt/internal/history/verdict"
 	"github.com/redoubtdb/redoubt/internal/test/keytest"
 )
 

@@ -6,7 +6,7 @@ var features = []feature{
 	{
 		name: "the log and failover",
 		sources: `wal/ etcdfence/ s3segments/ node/*.go node/internal/engine/ node/internal/replica/ node/internal/coord/kept/
-			internal/base/ internal/etcd/ internal/storage/clusterlog/`,
+			internal/base/ internal/etcd/ internal/history/clusterlog/`,
 		tests: `test/(faults|sim|s3usage)/|failover|crash|EtcdLeader|PausesOfEtcd|putback|owner`,
 	},
 	{
@@ -28,42 +28,43 @@ var features = []feature{
 	},
 	{
 		name: "shards",
-		sources: `internal/slot/ node/cluster node/internal/cluster/ node/internal/coord/ node/internal/engine/moves internal/app/reshard/
-			internal/app/etcdregistry/ internal/etcd/etcdset/ cmd/internal/cli/reshardcmd/ cmd/internal/cli/etcdcmd/`,
+		sources: `internal/slot/ node/cluster node/internal/cluster/ node/internal/coord/ node/internal/engine/moves internal/jobs/reshard/
+			internal/control/etcdregistry/ internal/etcd/etcdset/ cmd/internal/cli/reshardcmd/ cmd/internal/cli/etcdcmd/`,
 		tests: `shard|etcds|moves`,
 	},
 	{
 		name: "snapshots and restores",
-		sources: `snapshot/ control/backup/ node/internal/ops/snapshotter/ internal/app/restore/ internal/app/changes/ internal/storage/autosnap/
-			internal/storage/snapsocket/ internal/storage/log internal/storage/keyfilter/ cmd/internal/cli/snapshotcmd/ cmd/internal/cli/restorecmd/`,
+		sources: `snapshot/ control/backup/ node/internal/ops/snapshotter/ internal/jobs/restore/ internal/control/restore internal/jobs/changes/ internal/storage/autosnap/
+			internal/history/snapsocket/ internal/history/log internal/dataset/keyfilter/ cmd/internal/cli/snapshotcmd/ cmd/internal/cli/restorecmd/`,
 		tests: `snapshot|restore|backup|s3usage/start`,
 	},
 	{
 		name: "verification and repair",
-		sources: `node/internal/ops/verifier/ node/internal/ops/repair/ internal/storage/verdict/ internal/storage/scrub/ internal/storage/damage/
+		sources: `node/internal/ops/verifier/ node/internal/ops/repair/ internal/history/verdict/ internal/history/scrub/ internal/bucket/damage/
 			cmd/internal/cli/verifycmd/ cmd/internal/cli/repaircmd/`,
 		tests: `verif|repair|scrub|damage|s3usage/idle`,
 	},
 	{
-		name:    "recovery",
-		sources: `internal/app/recovery/ internal/storage/rescue/ internal/storage/ownership/ cmd/internal/cli/recovercmd/`,
-		tests:   `recover|rebuild|putback|stale|runbook|test/operator/`,
+		name: "recovery",
+		sources: `internal/jobs/recovery/ internal/control/controlstate/ internal/control/recoverall/
+			internal/history/rescue/ internal/history/ownership/ cmd/internal/cli/recovercmd/`,
+		tests: `recover|rebuild|putback|stale|runbook|test/operator/`,
 	},
 	{
 		name: "regions",
-		sources: `internal/app/region/ internal/storage/region/ control/internal/regions/ node/internal/coord/standby/
+		sources: `internal/jobs/region/ internal/region/ control/internal/regions/ node/internal/coord/standby/
 			cmd/internal/cli/regioncmd/ cmd/internal/cli/mirrorcmd/ terraform/examples/two-regions/ docs/operating/regions docs/operating/disaster-recovery.md`,
 		tests: `region|standby|mirror|switchover|runbook`,
 	},
 	{
 		name: "import",
-		sources: `internal/app/importer/ control/internal/imports/ node/internal/engine/bulk/ node/*/import.go internal/storage/leftout/ internal/storage/sourceindex/
+		sources: `internal/jobs/importer/ control/internal/imports/ node/internal/engine/bulk/ node/*/import.go internal/dataset/leftout/ internal/dataset/sourceindex/
 			cmd/internal/cli/importcmd/`,
 		tests: `import|roundtrip|ClusterAndMigration`,
 	},
 	{
 		name:    "export",
-		sources: `internal/app/exporter/ node/internal/engine/bulk/ node/keyspace/export.go internal/storage/logread/ snapshot/rdb/ cmd/internal/cli/exportcmd/`,
+		sources: `internal/jobs/exporter/ node/internal/engine/bulk/ node/keyspace/export.go internal/history/logread/ snapshot/rdb/ cmd/internal/cli/exportcmd/`,
 		tests:   `exporter/|/export_`,
 	},
 	{
@@ -78,22 +79,22 @@ var features = []feature{
 	},
 	{
 		name:    "redoubt server",
-		sources: `internal/app/machine/ internal/storage/bucketclock/ internal/app/childexit/ control/agent/ cmd/internal/cli/machinecmd/ cmd/internal/cli/servercmd/`,
+		sources: `internal/server/ internal/bucket/bucketclock/ internal/jobs/childexit/ control/agent/ cmd/internal/cli/servercmd/ cmd/internal/cli/componentcmd/`,
 		tests:   `test/(servers|operator)/|installed`,
 	},
 	{
 		name:    "the control plane and Terraform",
-		sources: `control/ provider/ internal/app/storeaccess/ cmd/internal/cli/apicmd/ cmd/terraform-provider-redoubt/`,
+		sources: `control/ provider/ internal/control/storeaccess/ cmd/internal/cli/apicmd/ cmd/terraform-provider-redoubt/`,
 		tests:   `control|terraform|provider/|console|delet`,
 	},
 	{
 		name:    "health",
-		sources: `internal/app/admin/ internal/app/doctor/ internal/app/health/ internal/telemetry/ node/observer/`,
+		sources: `internal/jobs/admin/ internal/health/ internal/telemetry/ node/observer/`,
 		tests:   `status|doctor|health|fitness|console|probe|drills|outages`,
 	},
 	{
 		name:    "redoubt dev",
-		sources: `internal/app/dev/ internal/app/objectserver/ cmd/internal/cli/devcmd/`,
+		sources: `internal/dev/ cmd/internal/cli/devcmd/`,
 		tests:   `/dev_|test/regions/|test/golden/`,
 	},
 	{

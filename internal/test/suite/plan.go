@@ -42,15 +42,15 @@ var plan = []rule{
 	// Slow tests of the migration tool, the benchmark and the fault campaign's own parts.
 	{pkg: "bench", tests: "TestInstalled", kind: alone}, // refuses a measurement during which a lease was lost
 	{pkg: "bench", raceLater: true},
-	{pkg: "internal/app/importer", raceLater: true, raceAlone: true},
-	{pkg: "internal/app/exporter", tests: "TestStalledReplicaHoldsNothingBack", kind: alone}, // snapshots 512 MiB within a time limit
-	{pkg: "internal/app/exporter", raceLater: true},
+	{pkg: "internal/jobs/importer", raceLater: true, raceAlone: true},
+	{pkg: "internal/jobs/exporter", tests: "TestStalledReplicaHoldsNothingBack", kind: alone}, // snapshots 512 MiB within a time limit
+	{pkg: "internal/jobs/exporter", raceLater: true},
 	{pkg: "internal/test/faults/workload", tests: "TestModels.*", kind: compute},
 	{pkg: "internal/test/faults/workload", raceLater: true},
 
 	// The race detector makes these five to ten times slower, and other tests run the same goroutines with it.
 	{pkg: "internal/data/search/vector", tests: "TestCompactionKeepsChangesAndViews|TestMemoryComesBackAfterDeletions|TestRecallSurvivesReplacement", raceLater: true},
-	{pkg: "internal/storage/region/mirror", raceLater: true},
+	{pkg: "internal/region/mirror", raceLater: true},
 	{pkg: "snapshot", tests: "TestRandomMoments", raceLater: true},
 	{pkg: "node/internal/server", tests: "TestWholePipelineBeforeTheFirstReply", raceLater: true},
 
@@ -58,12 +58,13 @@ var plan = []rule{
 	{pkg: "node"},
 	{pkg: "cmd/internal/cli", tests: "TestToolsOnEveryLayout", kind: servers}, // one command at a time
 	{pkg: "cmd/internal/cli", raceLater: true},
-	{pkg: "internal/app/restore", tests: "TestRestoreEqualsModel|TestShardedRestoreEqualsModelAtLength", kind: compute},
-	{pkg: "internal/app/restore", raceLater: true},
-	{pkg: "internal/app/dev", raceLater: true},
-	{pkg: "internal/app/machine"},
-	{pkg: "internal/app/region", tests: "TestSwitchoverFromEitherRegion|TestBothRegionsArePromoted"},
-	{pkg: "internal/app/region", kind: compute}, // under virtual time
+	{pkg: "internal/jobs/restore", tests: "TestRestoreEqualsModel|TestShardedRestoreEqualsModelAtLength", kind: compute},
+	{pkg: "internal/jobs/restore", raceLater: true},
+	{pkg: "internal/dev", raceLater: true},
+	{pkg: "internal/server"},
+	{pkg: "internal/control/keywrap"},
+	{pkg: "internal/jobs/region", tests: "TestSwitchoverFromEitherRegion|TestBothRegionsArePromoted"},
+	{pkg: "internal/jobs/region", kind: compute}, // under virtual time
 	{pkg: "provider", raceLater: true},
 	{pkg: "control/backup", raceLater: true},
 	{pkg: "node/internal/server"},
@@ -108,9 +109,9 @@ var plan = []rule{
 	{pkg: "node/hyperloglog", kind: compute},
 	{pkg: "internal/base/arena", kind: compute},
 	{pkg: "internal/base/large", kind: compute},
-	{pkg: "internal/storage/keyfilter", kind: compute},
+	{pkg: "internal/dataset/keyfilter", kind: compute},
 	{pkg: "internal/storage/listpack", kind: compute},
-	{pkg: "internal/storage/region/pairing", kind: compute},
+	{pkg: "internal/region/pairing", kind: compute},
 	{pkg: "internal/test/suite", kind: compute},
 	{pkg: "internal/test/typecheck", kind: compute},
 

@@ -46,7 +46,7 @@ func (t tier) basic() bool { return t == quick || t == core }
 var supportPackages = regexp.MustCompile(`^(internal/test/.*|internal/base/broken|bench|docs|deploy/.*|terraform)$`)
 
 // toolPackages matches the command line and the tools that it runs.
-var toolPackages = regexp.MustCompile(`^(cmd|internal/app)/`)
+var toolPackages = regexp.MustCompile(`^(cmd|internal/(server|dev|health|control|jobs))(/|$)`)
 
 // selects reports whether a run of the whole module includes the job.
 func (t tier) selects(j job) bool {

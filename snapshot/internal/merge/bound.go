@@ -3,7 +3,7 @@ package merge
 import (
 	"errors"
 
-	"github.com/redoubtdb/redoubt/internal/storage/spool"
+	"github.com/redoubtdb/redoubt/internal/history/spool"
 	"github.com/redoubtdb/redoubt/snapshot/rdb"
 )
 

@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/redoubtdb/redoubt/internal/storage/logslice"
+	"github.com/redoubtdb/redoubt/internal/history/logslice"
 	"github.com/redoubtdb/redoubt/node/keyspace"
 )
 

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/redoubtdb/redoubt/internal/storage/logslice"
+	"github.com/redoubtdb/redoubt/internal/history/logslice"
 	"github.com/redoubtdb/redoubt/node/command"
 	"github.com/redoubtdb/redoubt/node/keyspace"
 	"github.com/redoubtdb/redoubt/node/resp"

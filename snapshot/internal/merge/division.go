@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"io"
 
-	"github.com/redoubtdb/redoubt/internal/storage/spool"
+	"github.com/redoubtdb/redoubt/internal/history/spool"
 	"github.com/redoubtdb/redoubt/node/keyspace"
 	"github.com/redoubtdb/redoubt/snapshot/rdb"
 )

@@ -7,7 +7,7 @@ import (
 	"io"
 	"slices"
 
-	"github.com/redoubtdb/redoubt/internal/storage/spool"
+	"github.com/redoubtdb/redoubt/internal/history/spool"
 	"github.com/redoubtdb/redoubt/node/command"
 	"github.com/redoubtdb/redoubt/wal"
 )

@@ -6,9 +6,9 @@ import (
 	"io"
 	"slices"
 
+	"github.com/redoubtdb/redoubt/internal/history/logslice"
+	"github.com/redoubtdb/redoubt/internal/history/spool"
 	"github.com/redoubtdb/redoubt/internal/slot"
-	"github.com/redoubtdb/redoubt/internal/storage/logslice"
-	"github.com/redoubtdb/redoubt/internal/storage/spool"
 	"github.com/redoubtdb/redoubt/node/command"
 	"github.com/redoubtdb/redoubt/node/keyspace"
 	"github.com/redoubtdb/redoubt/snapshot/rdb"

@@ -4,8 +4,8 @@ import (
 	"context"
 	"errors"
 
+	"github.com/redoubtdb/redoubt/internal/history/logslice"
 	"github.com/redoubtdb/redoubt/internal/slot"
-	"github.com/redoubtdb/redoubt/internal/storage/logslice"
 	"github.com/redoubtdb/redoubt/node/command"
 	"github.com/redoubtdb/redoubt/node/keyspace"
 	"github.com/redoubtdb/redoubt/wal"

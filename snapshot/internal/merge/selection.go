@@ -3,7 +3,7 @@ package merge
 import (
 	"io"
 
-	"github.com/redoubtdb/redoubt/internal/storage/logslice"
+	"github.com/redoubtdb/redoubt/internal/history/logslice"
 	"github.com/redoubtdb/redoubt/node/command"
 	"github.com/redoubtdb/redoubt/node/keyspace"
 	"github.com/redoubtdb/redoubt/snapshot/rdb"

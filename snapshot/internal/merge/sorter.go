@@ -9,7 +9,7 @@ import (
 	"io"
 	"slices"
 
-	"github.com/redoubtdb/redoubt/internal/storage/spool"
+	"github.com/redoubtdb/redoubt/internal/history/spool"
 )
 
 // item is what a sorter sorts: by order, then by name, then by a.

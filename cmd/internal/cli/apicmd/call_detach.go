@@ -8,8 +8,8 @@ import (
 
 	apiclient "github.com/redoubtdb/redoubt/control/client"
 	"github.com/redoubtdb/redoubt/control/wire"
-	"github.com/redoubtdb/redoubt/internal/app/region"
-	"github.com/redoubtdb/redoubt/internal/storage/region/pairing"
+	"github.com/redoubtdb/redoubt/internal/jobs/region"
+	"github.com/redoubtdb/redoubt/internal/region/pairing"
 )
 
 // Detach ends the pair.

@@ -19,9 +19,9 @@ import (
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/usage"
 	apiclient "github.com/redoubtdb/redoubt/control/client"
 	"github.com/redoubtdb/redoubt/control/spec"
-	"github.com/redoubtdb/redoubt/internal/app/snippet"
 	"github.com/redoubtdb/redoubt/internal/base/atomicfile"
 	"github.com/redoubtdb/redoubt/internal/base/textfile"
+	"github.com/redoubtdb/redoubt/internal/control/snippet"
 	"github.com/redoubtdb/redoubt/node/endpoint"
 )
 

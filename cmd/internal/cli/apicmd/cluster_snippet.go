@@ -10,7 +10,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/redoubtdb/redoubt/control/spec"
-	"github.com/redoubtdb/redoubt/internal/app/snippet"
+	"github.com/redoubtdb/redoubt/internal/control/snippet"
 )
 
 const snippetHint = "For its unit or container, add --sidecar. For code that connects without it, add --client.\n"

@@ -6,7 +6,7 @@ import (
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/describe"
 	apiclient "github.com/redoubtdb/redoubt/control/client"
 	"github.com/redoubtdb/redoubt/control/wire"
-	"github.com/redoubtdb/redoubt/internal/app/health"
+	"github.com/redoubtdb/redoubt/internal/health"
 )
 
 // healthOf returns the state and the conditions of a cluster or a machine.

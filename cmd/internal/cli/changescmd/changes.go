@@ -16,13 +16,13 @@ import (
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/output"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/target"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/usage"
-	"github.com/redoubtdb/redoubt/internal/app/admin"
-	"github.com/redoubtdb/redoubt/internal/app/changes"
-	"github.com/redoubtdb/redoubt/internal/app/changes/postgres"
-	"github.com/redoubtdb/redoubt/internal/app/changes/webhook"
 	"github.com/redoubtdb/redoubt/internal/base/bytesize"
 	"github.com/redoubtdb/redoubt/internal/base/textfile"
-	"github.com/redoubtdb/redoubt/internal/storage/logread"
+	"github.com/redoubtdb/redoubt/internal/history/logread"
+	"github.com/redoubtdb/redoubt/internal/jobs/admin"
+	"github.com/redoubtdb/redoubt/internal/jobs/changes"
+	"github.com/redoubtdb/redoubt/internal/jobs/changes/postgres"
+	"github.com/redoubtdb/redoubt/internal/jobs/changes/webhook"
 )
 
 // webhookSecretEnv has the secret where no file does. It is no flag, which others on the machine could read.

@@ -1,3 +1,3 @@
 // Package changescmd implements `redoubt changes` and `redoubt history`, directly or through the control plane.
-// Package internal/app/changes reads and delivers the changes.
+// Package internal/jobs/changes reads and delivers the changes.
 package changescmd

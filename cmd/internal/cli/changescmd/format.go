@@ -12,8 +12,8 @@ import (
 
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/describe"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/output"
-	"github.com/redoubtdb/redoubt/internal/app/changes"
 	"github.com/redoubtdb/redoubt/internal/base/moment"
+	"github.com/redoubtdb/redoubt/internal/jobs/changes"
 	"github.com/redoubtdb/redoubt/wal"
 )
 

@@ -11,7 +11,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/clitest"
-	"github.com/redoubtdb/redoubt/internal/app/changes"
+	"github.com/redoubtdb/redoubt/internal/jobs/changes"
 )
 
 func TestLongChangesAreShortenedOnlyOnATerminal(t *testing.T) {

@@ -5,7 +5,7 @@ import (
 	"context"
 	"log/slog"
 
-	"github.com/redoubtdb/redoubt/internal/app/changes"
+	"github.com/redoubtdb/redoubt/internal/jobs/changes"
 )
 
 // changePrinter is a changes.Sink that stores no position, and says it at the end.

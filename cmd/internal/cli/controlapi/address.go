@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/flags"
-	"github.com/redoubtdb/redoubt/internal/app/machine/home"
+	"github.com/redoubtdb/redoubt/internal/server/home"
 )
 
 // InstallationURL returns an address at which other machines reach a server's API. With a second region, that is the

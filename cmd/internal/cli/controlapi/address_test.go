@@ -5,7 +5,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"github.com/redoubtdb/redoubt/internal/app/machine/home"
+	"github.com/redoubtdb/redoubt/internal/server/home"
 )
 
 func TestInstallationURLNeverLeadsToTheOtherRegion(t *testing.T) {

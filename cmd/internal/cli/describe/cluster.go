@@ -8,8 +8,8 @@ import (
 	"strings"
 
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/output"
-	"github.com/redoubtdb/redoubt/internal/app/admin"
-	"github.com/redoubtdb/redoubt/internal/app/reshard"
+	"github.com/redoubtdb/redoubt/internal/jobs/admin"
+	"github.com/redoubtdb/redoubt/internal/jobs/reshard"
 	"github.com/redoubtdb/redoubt/internal/slot"
 )
 

@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/output"
-	"github.com/redoubtdb/redoubt/internal/storage/scrub"
+	"github.com/redoubtdb/redoubt/internal/history/scrub"
 )
 
 // ScrubRows says when a bucket was last verified, and what is damaged.

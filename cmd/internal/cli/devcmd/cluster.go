@@ -7,7 +7,7 @@ import (
 
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/flags"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/output"
-	"github.com/redoubtdb/redoubt/internal/app/dev"
+	"github.com/redoubtdb/redoubt/internal/dev"
 	"github.com/redoubtdb/redoubt/node"
 )
 

@@ -17,15 +17,15 @@ import (
 	"github.com/spf13/pflag"
 	"golang.org/x/sync/errgroup"
 
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/componentcmd"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/describe"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/exit"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/flags"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/output"
-	"github.com/redoubtdb/redoubt/cmd/internal/cli/servercmd"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/usage"
-	"github.com/redoubtdb/redoubt/internal/app/dev"
-	"github.com/redoubtdb/redoubt/internal/app/recovery"
 	"github.com/redoubtdb/redoubt/internal/config"
+	"github.com/redoubtdb/redoubt/internal/dev"
+	"github.com/redoubtdb/redoubt/internal/jobs/recovery"
 	"github.com/redoubtdb/redoubt/snapshot"
 )
 
@@ -110,7 +110,7 @@ const slowStart = 3 * time.Second
 // options are the values of the flags of `redoubt dev` that are settings.
 type options struct {
 	cfg                 dev.Config
-	snapshots           servercmd.SnapshotOptions
+	snapshots           componentcmd.SnapshotOptions
 	nodePorts           string
 	logLevel, logFormat string
 }
@@ -171,7 +171,7 @@ func New() *cobra.Command {
 		if c.Settings.Databases < 1 {
 			return usage.Errorf(cmd, "--%s must be at least 1", flags.Databases)
 		}
-		conf, password, err := servercmd.ReadDevConfig(cmd, *confFile, c)
+		conf, password, err := componentcmd.ReadDevConfig(cmd, *confFile, c)
 		if *explainConf {
 			return conf.Explain(cmd.OutOrStdout(), err)
 		}

@@ -10,10 +10,10 @@ import (
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/importcmd"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/output"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/usage"
-	"github.com/redoubtdb/redoubt/internal/app/dev"
-	"github.com/redoubtdb/redoubt/internal/app/importer"
-	"github.com/redoubtdb/redoubt/internal/app/importer/sink"
 	"github.com/redoubtdb/redoubt/internal/base/printable"
+	"github.com/redoubtdb/redoubt/internal/dev"
+	"github.com/redoubtdb/redoubt/internal/jobs/importer"
+	"github.com/redoubtdb/redoubt/internal/jobs/importer/sink"
 )
 
 // followOptions is `redoubt dev --from`.

@@ -6,11 +6,11 @@ import (
 	"testing"
 
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/clitest"
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/componentcmd"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/flags"
-	"github.com/redoubtdb/redoubt/cmd/internal/cli/servercmd"
-	"github.com/redoubtdb/redoubt/internal/app/dev"
 	"github.com/redoubtdb/redoubt/internal/config"
-	"github.com/redoubtdb/redoubt/internal/storage/scrub"
+	"github.com/redoubtdb/redoubt/internal/dev"
+	"github.com/redoubtdb/redoubt/internal/history/scrub"
 	"github.com/redoubtdb/redoubt/node"
 	"github.com/redoubtdb/redoubt/snapshot"
 )
@@ -37,7 +37,7 @@ func TestDeclaredDefaultsEqualConstants(t *testing.T) {
 	for _, s := range config.DevFlags() {
 		o.fields().SetDefault(s)
 	}
-	want := servercmd.SnapshotOptions{
+	want := componentcmd.SnapshotOptions{
 		Percentage: node.DefaultLogPercentage, MinLog: node.DefaultMinLog, Age: node.DefaultSnapshotAge, Keep: node.DefaultKeepSnapshots,
 		Segments: node.DefaultSnapshotSegments, ReplayTime: node.DefaultReplayTime, Retention: snapshot.Retention{For: snapshot.DefaultRetention, MaxBytes: dev.RetainedBytes},
 		ScrubInterval: scrub.DefaultInterval, ScrubRate: scrub.DefaultRate,

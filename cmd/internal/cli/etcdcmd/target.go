@@ -12,19 +12,19 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/auditlog"
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/componentcmd"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/connect"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/controlapi"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/exit"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/flags"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/output"
-	"github.com/redoubtdb/redoubt/cmd/internal/cli/servercmd"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/usage"
 	"github.com/redoubtdb/redoubt/control/wire"
-	"github.com/redoubtdb/redoubt/internal/app/admin"
-	"github.com/redoubtdb/redoubt/internal/app/dev"
-	"github.com/redoubtdb/redoubt/internal/app/etcdregistry"
-	"github.com/redoubtdb/redoubt/internal/app/machine/home"
+	"github.com/redoubtdb/redoubt/internal/control/etcdregistry"
+	"github.com/redoubtdb/redoubt/internal/dev"
 	"github.com/redoubtdb/redoubt/internal/etcd/etcdset"
+	"github.com/redoubtdb/redoubt/internal/jobs/admin"
+	"github.com/redoubtdb/redoubt/internal/server/home"
 )
 
 const etcdTargetHelp = `With --etcd, the command works directly on the main etcd and needs no control plane. If
@@ -84,7 +84,7 @@ func (t *etcdTarget) addFlags(cmd *cobra.Command) {
 		t.conn.AddEtcdFlags(set)
 	}
 	t.audit.AddDirectFlags(cmd, set)
-	t.api.Sources = flags.NewSources(set, append(servercmd.ControlFlagNames(), flags.NodeNames()...)...)
+	t.api.Sources = flags.NewSources(set, append(componentcmd.ControlFlagNames(), flags.NodeNames()...)...)
 	usage.SeparateFlags(cmd, set, "Connection flags:")
 	cmd.Flags().AddFlagSet(set)
 }

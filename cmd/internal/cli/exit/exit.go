@@ -7,8 +7,8 @@ import (
 
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/usage"
 	apiclient "github.com/redoubtdb/redoubt/control/client"
-	"github.com/redoubtdb/redoubt/internal/app/admin"
-	"github.com/redoubtdb/redoubt/internal/app/dev"
+	"github.com/redoubtdb/redoubt/internal/dev"
+	"github.com/redoubtdb/redoubt/internal/jobs/admin"
 )
 
 // Exit codes.

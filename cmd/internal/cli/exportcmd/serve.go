@@ -14,12 +14,12 @@ import (
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/flags"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/target"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/usage"
-	"github.com/redoubtdb/redoubt/internal/app/exporter"
-	"github.com/redoubtdb/redoubt/internal/app/exporter/translate"
-	"github.com/redoubtdb/redoubt/internal/app/importer"
 	"github.com/redoubtdb/redoubt/internal/base/priority"
 	"github.com/redoubtdb/redoubt/internal/crypto/tlsfiles"
-	"github.com/redoubtdb/redoubt/internal/storage/clusterlog"
+	"github.com/redoubtdb/redoubt/internal/history/clusterlog"
+	"github.com/redoubtdb/redoubt/internal/jobs/exporter"
+	"github.com/redoubtdb/redoubt/internal/jobs/exporter/translate"
+	"github.com/redoubtdb/redoubt/internal/jobs/importer"
 	"github.com/redoubtdb/redoubt/node/observer"
 )
 

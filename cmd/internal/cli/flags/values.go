@@ -11,8 +11,8 @@ import (
 
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/output"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/usage"
-	"github.com/redoubtdb/redoubt/internal/app/reshard"
 	"github.com/redoubtdb/redoubt/internal/base/bytesize"
+	"github.com/redoubtdb/redoubt/internal/jobs/reshard"
 )
 
 // Databases is the name of the flag for the number of databases. Commands share it with nodes, so that they can read

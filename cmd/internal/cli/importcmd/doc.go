@@ -1,3 +1,3 @@
 // Package importcmd implements `redoubt import`, the live migration from Redis or Valkey. Package
-// internal/app/importer does the work; package snapshotcmd imports files.
+// internal/jobs/importer does the work; package snapshotcmd imports files.
 package importcmd

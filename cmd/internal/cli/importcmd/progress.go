@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/output"
-	"github.com/redoubtdb/redoubt/internal/app/importer"
 	"github.com/redoubtdb/redoubt/internal/base/printable"
+	"github.com/redoubtdb/redoubt/internal/jobs/importer"
 )
 
 // progressInterval is how often progress gets a line where there is no terminal.

@@ -1,2 +1,2 @@
-// Package mirrorcmd implements `redoubt mirror`, the daemon of packages internal/storage/region/mirror and internal/app/region.
+// Package mirrorcmd implements `redoubt mirror`, the daemon of packages internal/region/mirror and internal/jobs/region.
 package mirrorcmd

@@ -7,14 +7,14 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/componentcmd"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/connect"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/exit"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/flags"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/output"
-	"github.com/redoubtdb/redoubt/cmd/internal/cli/servercmd"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/target"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/usage"
-	"github.com/redoubtdb/redoubt/internal/storage/region/mirror"
+	"github.com/redoubtdb/redoubt/internal/region/mirror"
 )
 
 const help = `Continuously copies a cluster's segments, snapshots, wrapped data keys, users and
@@ -39,7 +39,7 @@ type options struct {
 	config mirror.Config
 
 	once, forget        bool
-	metrics             servercmd.Metrics
+	metrics             componentcmd.Metrics
 	logLevel, logFormat string
 }
 

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
-	"github.com/redoubtdb/redoubt/internal/app/admin"
+	"github.com/redoubtdb/redoubt/internal/jobs/admin"
 )
 
 func TestWhereANodeIs(t *testing.T) {

@@ -8,9 +8,9 @@ import (
 
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/describe"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/output"
-	"github.com/redoubtdb/redoubt/internal/app/recovery"
-	"github.com/redoubtdb/redoubt/internal/app/recovery/controlstate"
-	"github.com/redoubtdb/redoubt/internal/app/recovery/recoverall"
+	"github.com/redoubtdb/redoubt/internal/control/controlstate"
+	"github.com/redoubtdb/redoubt/internal/control/recoverall"
+	"github.com/redoubtdb/redoubt/internal/jobs/recovery"
 )
 
 func printPlan(w io.Writer, p *recoverall.Plan) {

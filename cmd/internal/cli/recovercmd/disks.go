@@ -9,8 +9,8 @@ import (
 
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/output"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/usage"
-	"github.com/redoubtdb/redoubt/internal/app/recovery/etcddisk"
-	"github.com/redoubtdb/redoubt/internal/storage/rescue"
+	"github.com/redoubtdb/redoubt/internal/history/rescue"
+	"github.com/redoubtdb/redoubt/internal/jobs/recovery/etcddisk"
 )
 
 // readDisks reads the directories of --etcd-data-dir.

@@ -9,9 +9,9 @@ import (
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/apicmd"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/target"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/usage"
-	"github.com/redoubtdb/redoubt/internal/app/region"
-	"github.com/redoubtdb/redoubt/internal/storage/region/pairing"
-	"github.com/redoubtdb/redoubt/internal/storage/region/pairing/fitness"
+	"github.com/redoubtdb/redoubt/internal/jobs/region"
+	"github.com/redoubtdb/redoubt/internal/region/pairing"
+	"github.com/redoubtdb/redoubt/internal/region/pairing/fitness"
 )
 
 // NewSwitchover returns `redoubt switchover`.

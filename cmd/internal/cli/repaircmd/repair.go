@@ -14,8 +14,8 @@ import (
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/target"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/usage"
 	"github.com/redoubtdb/redoubt/etcdfence"
-	"github.com/redoubtdb/redoubt/internal/app/admin"
-	"github.com/redoubtdb/redoubt/internal/storage/verdict"
+	"github.com/redoubtdb/redoubt/internal/history/verdict"
+	"github.com/redoubtdb/redoubt/internal/jobs/admin"
 )
 
 var actions = map[string]etcdfence.RepairAction{"primary": etcdfence.KeepPrimary, "log": etcdfence.KeepLog}

@@ -1,3 +1,3 @@
 // Package reshardcmd implements `redoubt reshard`, which plans a resharding, starts it and shows its progress.
-// Package internal/app/reshard does the work.
+// Package internal/jobs/reshard does the work.
 package reshardcmd

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/redoubtdb/redoubt/internal/app/reshard"
+	"github.com/redoubtdb/redoubt/internal/jobs/reshard"
 	"github.com/redoubtdb/redoubt/internal/slot"
 )
 

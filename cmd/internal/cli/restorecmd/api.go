@@ -9,9 +9,9 @@ import (
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/target"
 	apiclient "github.com/redoubtdb/redoubt/control/client"
 	"github.com/redoubtdb/redoubt/control/wire"
-	"github.com/redoubtdb/redoubt/internal/app/restore"
-	"github.com/redoubtdb/redoubt/internal/app/restore/restorewire"
 	"github.com/redoubtdb/redoubt/internal/base/printable"
+	"github.com/redoubtdb/redoubt/internal/control/restorewire"
+	"github.com/redoubtdb/redoubt/internal/jobs/restore"
 )
 
 // apiRestore is the restoreBackend that has the control plane do the work.

@@ -9,7 +9,7 @@ import (
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/nodeconn"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/target"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/usage"
-	"github.com/redoubtdb/redoubt/internal/app/restore"
+	"github.com/redoubtdb/redoubt/internal/jobs/restore"
 )
 
 // directRestore is the restoreBackend that reads etcd and object storage itself, and writes as a client.

@@ -9,8 +9,8 @@ import (
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/exit"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/target"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/usage"
-	"github.com/redoubtdb/redoubt/internal/app/restore/restorejob"
-	"github.com/redoubtdb/redoubt/internal/storage/clusterlog"
+	"github.com/redoubtdb/redoubt/internal/control/restorejob"
+	"github.com/redoubtdb/redoubt/internal/history/clusterlog"
 )
 
 // A restore passes all of its data through a small heap, so it collects garbage less often than other commands. The

@@ -10,9 +10,9 @@ import (
 	"unicode/utf8"
 
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/output"
-	"github.com/redoubtdb/redoubt/internal/app/restore"
 	"github.com/redoubtdb/redoubt/internal/base/moment"
 	"github.com/redoubtdb/redoubt/internal/base/printable"
+	"github.com/redoubtdb/redoubt/internal/jobs/restore"
 )
 
 // keysShown is how many keys a line names.

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/redoubtdb/redoubt/internal/app/restore"
+	"github.com/redoubtdb/redoubt/internal/jobs/restore"
 )
 
 func TestResultNamesTheKeysToUndo(t *testing.T) {

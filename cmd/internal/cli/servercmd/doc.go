@@ -1,4 +1,3 @@
-// Package servercmd implements the production servers: `redoubt node`, `agent`, `relay` and `control`. Each turns
-// flags into the configuration of the package that does the work, and runs it until the command's context is
-// canceled.
+// Package servercmd implements `redoubt server`, which runs everything on one machine, and the subcommands that
+// manage an installation's machines.
 package servercmd

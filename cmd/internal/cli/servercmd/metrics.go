@@ -3,76 +3,34 @@ package servercmd
 import (
 	"context"
 	"errors"
-	"fmt"
-	"strings"
+	"sync/atomic"
 
 	"github.com/prometheus/client_golang/prometheus"
-	"github.com/spf13/pflag"
 
-	"github.com/redoubtdb/redoubt/cmd/internal/cli/flags"
-	"github.com/redoubtdb/redoubt/internal/base/textfile"
-	"github.com/redoubtdb/redoubt/internal/config"
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/componentcmd"
+	"github.com/redoubtdb/redoubt/internal/server"
+	"github.com/redoubtdb/redoubt/internal/server/home"
+	"github.com/redoubtdb/redoubt/internal/server/member"
+	"github.com/redoubtdb/redoubt/internal/telemetry/certexpiry"
 	"github.com/redoubtdb/redoubt/internal/telemetry/metricsserver"
 )
 
-// metricsOptions are the flags for /metrics and /healthz.
-type metricsOptions struct {
-	listen    string
-	tokenFile string
-	open      bool
-}
-
-// minMetricsToken is how long a token must be, in bytes.
-const minMetricsToken = 16
-
-func (o *metricsOptions) addFlags(set *pflag.FlagSet, listen string) {
-	set.StringVar(&o.listen, "metrics-listen", "", listen+" (default: none)")
-	flags.AddSettings(set, o.fields(), "metrics-token-file", "metrics-open")
-}
-
-// start starts the metrics server. It returns nil if that is disabled.
-func (o *metricsOptions) start(ctx context.Context, metrics prometheus.Gatherer, healthy func() error, routes ...metricsserver.Route) (*metricsserver.Server, error) {
-	if o.listen == "" {
-		return nil, nil
-	}
-	token, err := o.token()
+// serveMetrics serves the conditions, the certificates' expiry and etcd's metrics, and a health check with the
+// problem that was last reported.
+func serveMetrics(ctx context.Context, dir home.Dir, conditions, probes prometheus.Collector) (report func(problem error), stop func(), err error) {
+	state, err := dir.Load()
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
-	return metricsserver.Start(ctx, metricsserver.Config{Addr: o.listen, Metrics: metrics, Healthy: healthy, Routes: routes, Open: o.open, Token: token})
-}
-
-// check is start without the server.
-func (o *metricsOptions) check() (err error) {
-	if o.listen != "" {
-		_, err = o.token()
-	}
-	return err
-}
-
-func (o *metricsOptions) token() (string, error) {
-	switch {
-	case o.tokenFile == "":
-		return "", nil
-	case o.open:
-		return "", errors.New("--metrics-open and --metrics-token-file cannot be combined")
-	}
-	b, err := textfile.Read(o.tokenFile)
-	if err != nil {
-		return "", fmt.Errorf("--metrics-token-file: %w", err)
-	}
-	token := strings.TrimSpace(string(b))
-	if len(token) < minMetricsToken || strings.ContainsAny(token, " \r\n\t") {
-		return "", fmt.Errorf("--metrics-token-file: %s must contain one token of at least %d characters, without spaces", o.tokenFile, minMetricsToken)
-	}
-	return token, nil
-}
-
-func (o *metricsOptions) fields() config.Fields {
-	return config.Fields{"metrics-listen": &o.listen, "metrics-token-file": &o.tokenFile, "metrics-open": &o.open}
-}
-
-// ServeMetrics starts a metrics server as --metrics-listen and --metrics-token-file do. It returns nil without an address.
-func ServeMetrics(ctx context.Context, listen, tokenFile string, metrics prometheus.Gatherer, healthy func() error) (*metricsserver.Server, error) {
-	return (&metricsOptions{listen: listen, tokenFile: tokenFile}).start(ctx, metrics, healthy)
+	var problem atomic.Pointer[error]
+	report = func(err error) { problem.Store(&err) }
+	report(errors.New("starting"))
+	registry := metricsserver.NewRegistry()
+	registry.MustRegister(conditions, probes, certexpiry.Collector(
+		certexpiry.File("etcd-server", dir.Path(home.ServerCert)), certexpiry.File("etcd-peer", dir.Path(home.PeerCert)),
+		certexpiry.CAFile("server-ca", dir.Path(home.CA)), certexpiry.CAFile("etcd-peer-ca", dir.Path(home.PeerCA)),
+	))
+	_, _, addr := server.MetricsAddresses(state.Settings.MetricsListen)
+	m, err := componentcmd.ServeMetrics(ctx, addr, state.Settings.MetricsTokenFile, prometheus.Gatherers{registry, member.Metrics(ctx, dir)}, func() error { return *problem.Load() })
+	return report, func() { _ = m.Close() }, err // it has nothing to flush
 }

@@ -18,7 +18,7 @@ import (
 	"github.com/redoubtdb/redoubt/control/reconcile"
 	"github.com/redoubtdb/redoubt/internal/base/bytesize"
 	"github.com/redoubtdb/redoubt/internal/base/priority"
-	"github.com/redoubtdb/redoubt/internal/storage/bucketclock"
+	"github.com/redoubtdb/redoubt/internal/bucket/bucketclock"
 	"github.com/redoubtdb/redoubt/node"
 	"github.com/redoubtdb/redoubt/snapshot"
 )

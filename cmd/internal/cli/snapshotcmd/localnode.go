@@ -15,8 +15,8 @@ import (
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/flags"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/target"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/usage"
-	"github.com/redoubtdb/redoubt/internal/app/machine/home"
-	"github.com/redoubtdb/redoubt/internal/storage/snapsocket"
+	"github.com/redoubtdb/redoubt/internal/history/snapsocket"
+	"github.com/redoubtdb/redoubt/internal/server/home"
 )
 
 // socketSetting is the node's setting, which the command reads from a node's configuration file.

@@ -4,7 +4,7 @@ import (
 	"errors"
 	"testing"
 
-	"github.com/redoubtdb/redoubt/internal/app/objectserver"
+	"github.com/redoubtdb/redoubt/internal/dev/objectserver"
 	"github.com/redoubtdb/redoubt/s3segments"
 	"github.com/redoubtdb/redoubt/snapshot"
 	"github.com/redoubtdb/redoubt/wal"

@@ -6,20 +6,20 @@ import (
 	"slices"
 
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/target"
-	"github.com/redoubtdb/redoubt/internal/app/admin"
-	"github.com/redoubtdb/redoubt/internal/app/doctor"
-	"github.com/redoubtdb/redoubt/internal/app/health"
-	"github.com/redoubtdb/redoubt/internal/app/machine"
-	"github.com/redoubtdb/redoubt/internal/app/machine/home"
 	"github.com/redoubtdb/redoubt/internal/crypto/keyring"
-	"github.com/redoubtdb/redoubt/internal/storage/clusterlog"
+	"github.com/redoubtdb/redoubt/internal/health"
+	"github.com/redoubtdb/redoubt/internal/health/doctor"
+	"github.com/redoubtdb/redoubt/internal/history/clusterlog"
+	"github.com/redoubtdb/redoubt/internal/jobs/admin"
+	"github.com/redoubtdb/redoubt/internal/server"
+	"github.com/redoubtdb/redoubt/internal/server/home"
 	"github.com/redoubtdb/redoubt/internal/telemetry/condition"
 )
 
 // examineInstallation reports the conditions of this server's installation, and adds doctor's probes. It covers all
 // clusters, unless the session names one.
 func (o *doctorOptions) examineInstallation(ctx context.Context, s *target.Session, subject doctor.Target) (doctor.Report, error) {
-	in, err := machine.Open(ctx, home.Find())
+	in, err := server.Open(ctx, home.Find())
 	if err != nil {
 		return nil, err
 	}

@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/output"
-	"github.com/redoubtdb/redoubt/internal/app/admin"
+	"github.com/redoubtdb/redoubt/internal/jobs/admin"
 )
 
 // describeMemory says when a shard's memory was last verified.

@@ -7,7 +7,7 @@ import (
 
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/exit"
 	"github.com/redoubtdb/redoubt/internal/base/printable"
-	"github.com/redoubtdb/redoubt/internal/storage/conformance"
+	"github.com/redoubtdb/redoubt/internal/bucket/conformance"
 )
 
 // The results of a check, as scripts read them.

@@ -16,9 +16,9 @@ import (
 	"github.com/redoubtdb/redoubt/control/spec"
 	"github.com/redoubtdb/redoubt/control/store"
 	"github.com/redoubtdb/redoubt/control/wire"
-	"github.com/redoubtdb/redoubt/internal/app/admin"
 	"github.com/redoubtdb/redoubt/internal/base/moment"
 	"github.com/redoubtdb/redoubt/internal/etcd/etcderr"
+	"github.com/redoubtdb/redoubt/internal/jobs/admin"
 )
 
 const finalizeTimeout = 30 * time.Second

@@ -7,7 +7,7 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
-	"github.com/redoubtdb/redoubt/internal/storage/scrub"
+	"github.com/redoubtdb/redoubt/internal/history/scrub"
 )
 
 // Scrubbed waits until a shard has completed a scrub by itself. It fails if one has ever found damage in any shard.

@@ -5,7 +5,7 @@ import (
 	"fmt"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
-	"github.com/redoubtdb/redoubt/internal/storage/verdict"
+	"github.com/redoubtdb/redoubt/internal/history/verdict"
 )
 
 // NoAlarm fails if a shard's own verification has ever seen a difference, even one that it could not confirm.

@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
-	"github.com/redoubtdb/redoubt/internal/app/reshard"
 	"github.com/redoubtdb/redoubt/internal/base/backoff"
+	"github.com/redoubtdb/redoubt/internal/jobs/reshard"
 	"github.com/redoubtdb/redoubt/internal/test/faults/workload"
 )
 

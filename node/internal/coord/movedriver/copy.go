@@ -5,7 +5,7 @@ import (
 	"math"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
-	"github.com/redoubtdb/redoubt/internal/data/datatype"
+	"github.com/redoubtdb/redoubt/internal/dataset/datatype"
 	"github.com/redoubtdb/redoubt/internal/slot"
 	"github.com/redoubtdb/redoubt/internal/slot/migration"
 	"github.com/redoubtdb/redoubt/node/command"

@@ -3,7 +3,7 @@ package movedriver
 import (
 	"fmt"
 
-	"github.com/redoubtdb/redoubt/internal/data/datatype"
+	"github.com/redoubtdb/redoubt/internal/dataset/datatype"
 	"github.com/redoubtdb/redoubt/internal/slot"
 	"github.com/redoubtdb/redoubt/internal/slot/migration"
 	"github.com/redoubtdb/redoubt/node/command"

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/redoubtdb/redoubt/internal/storage/sourceindex"
+	"github.com/redoubtdb/redoubt/internal/dataset/sourceindex"
 	"github.com/redoubtdb/redoubt/node/command"
 	"github.com/redoubtdb/redoubt/node/keyspace"
 )

@@ -14,7 +14,7 @@ import (
 	"github.com/redoubtdb/redoubt/node/resp"
 )
 
-// A Restorer serves LIVERESTORE. A client (internal/app/restore) has a plan of numbered steps, one per key,
+// A Restorer serves LIVERESTORE. A client (internal/jobs/restore) has a plan of numbered steps, one per key,
 // and other clients keep writing.
 //
 // For each batch of steps it sends WATCH, reads the log up to the entry in the reply, and sends

@@ -3,7 +3,7 @@ package metrics
 import (
 	"time"
 
-	"github.com/redoubtdb/redoubt/internal/storage/verdict"
+	"github.com/redoubtdb/redoubt/internal/history/verdict"
 )
 
 // registerVerification registers what a node knows of the verification of its shard's memory.

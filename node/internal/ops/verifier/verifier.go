@@ -1,4 +1,4 @@
-// Package verifier is a node's part in the comparison of memory and storage. Package internal/storage/verdict has
+// Package verifier is a node's part in the comparison of memory and storage. Package internal/history/verdict has
 // the records and the decisions.
 //
 // The primary, or a standby's leader, announces a pass in etcd with the seq of an entry: the last one if the shard
@@ -19,7 +19,7 @@ import (
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/cadence"
 	"github.com/redoubtdb/redoubt/internal/crypto/keyring"
-	"github.com/redoubtdb/redoubt/internal/storage/verdict"
+	"github.com/redoubtdb/redoubt/internal/history/verdict"
 	"github.com/redoubtdb/redoubt/node/internal/engine/sumpoint"
 	"github.com/redoubtdb/redoubt/snapshot"
 )

@@ -1,0 +1,54 @@
+package componentcmd
+
+import (
+	"context"
+	"io"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/spf13/pflag"
+)
+
+func TestSidecarFlags(t *testing.T) {
+	var o sidecarOptions
+	set := new(pflag.FlagSet)
+	o.addFlags(set)
+	if err := set.Parse([]string{"--nodes", "a:1, [::1]:2,", "--node-server-name", "db"}); err != nil {
+		t.Fatal(err)
+	}
+	if cfg, err := o.config(); err != nil || !slices.Equal(cfg.Nodes, []string{"a:1", "[::1]:2"}) || cfg.Listen != "127.0.0.1:6379" || cfg.NodeTLS == nil {
+		t.Errorf("got %+v, %v", cfg, err)
+	}
+
+	ended, cancel := context.WithCancel(t.Context())
+	cancel()
+	for args, want := range map[string]string{
+		"--nodes=":                           "--nodes is empty",
+		"--listen :1":                        "--listen needs --nodes",
+		"--nodes db":                         "not HOST:PORT",
+		"--nodes redis://:secret@db:1":       "not a URL",
+		"--nodes db:1 --listen 7000":         "--listen",
+		"--nodes db:1 --etcd http://e:1":     "--etcd cannot be combined",
+		"--nodes db:1 --bind ::":             "use --listen",
+		"--nodes db:1 --node-cert c":         "go together",
+		"--nodes db:1 --node-ca missing.crt": "missing.crt",
+		"--nodes db:1 --tls-ca-cert-file c":  "--node-ca",
+
+		"--shard-port 7000":                               "--shard-port needs --nodes",
+		"--nodes db:1 --shard-port 6379":                  "start them above 6379",
+		"--nodes db:1 --shard-port 70000":                 "between 1 and 65535",
+		"--nodes db:1 --shard-port -1":                    "between 1 and 65535",
+		"--nodes db:1 --shard-host app":                   "needs a port",
+		"--nodes db:1 --shard-port 7000 --shard-host a:1": "without a port",
+		"--nodes db:1 --shard-port 7000 --shard-host a,b": "not a host name",
+	} {
+		cmd := NewRelay()
+		cmd.SetArgs(strings.Fields(args))
+		cmd.SetOut(io.Discard)
+		cmd.SetErr(io.Discard)
+		if err := cmd.ExecuteContext(ended); err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "secret") {
+			t.Errorf("%s: got %v, want %q", args, err, want)
+		}
+	}
+}

@@ -1,3 +1,0 @@
-// Package machinecmd implements `redoubt server`, which runs everything on one machine, and the subcommands that
-// manage an installation's machines.
-package machinecmd

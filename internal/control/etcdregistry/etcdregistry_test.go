@@ -1,0 +1,29 @@
+package etcdregistry_test
+
+import (
+	"context"
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/redoubtdb/redoubt/internal/control/etcdregistry"
+	"github.com/redoubtdb/redoubt/internal/test/stores"
+	"github.com/redoubtdb/redoubt/internal/test/testenv"
+)
+
+func TestDeadMemberIsNotHealthy(t *testing.T) {
+	etcd := stores.StartEtcd(t, 3, stores.EtcdOptions{})
+	r := etcdregistry.Registry{Main: etcd.Client(t, etcd.Endpoints()[0])}
+	await := func(problem string) {
+		testenv.Eventually(t, time.Minute, "etcd's health", func(ctx context.Context) error {
+			all, err := r.EtcdClusters(ctx)
+			if err == nil && (all[0].Error != problem || all[0].Healthy != (problem == "")) {
+				err = fmt.Errorf("got %+v, want the error %q", all[0], problem)
+			}
+			return err
+		})
+	}
+	await("")
+	etcd.Kill(2)
+	await("member m2 (" + etcd.Endpoints()[2] + ") is down or unreachable")
+}

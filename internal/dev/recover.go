@@ -1,0 +1,82 @@
+package dev
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/redoubtdb/redoubt/internal/crypto/keyring"
+	"github.com/redoubtdb/redoubt/internal/history/clusterlog"
+	"github.com/redoubtdb/redoubt/internal/jobs/recovery"
+	"github.com/redoubtdb/redoubt/node"
+	"github.com/redoubtdb/redoubt/snapshot"
+)
+
+// recover rebuilds the first cluster from object storage if the Config asks for it.
+func (d *Dev) recover(ctx context.Context) error {
+	if !d.cfg.Recover {
+		return nil
+	}
+	t, err := d.cluster().Topology(ctx)
+	if err != nil {
+		return err
+	}
+	if err := d.endLastRun(ctx, t.Members()); err != nil {
+		return err
+	}
+	d.recovered, err = d.recovery().Recover(ctx, clusterlog.Selection{Shard: Shard}, recovery.Options{})
+	if err != nil {
+		return fmt.Errorf("dev: %w", err)
+	}
+	return nil
+}
+
+// importData finishes an interrupted import into several shards, whatever the Config says. Otherwise it imports
+// the files or the other dev's data that the Config names.
+func (d *Dev) importData(ctx context.Context) (err error) {
+	c := d.recovery()
+	if d.imported, err = c.FinishImport(ctx); err == nil && d.imported == nil {
+		err = d.withImport(ctx, func(ctx context.Context, o snapshot.ImportOptions) (err error) {
+			d.imported, err = c.Import(ctx, o)
+			return err
+		})
+	}
+	if err != nil {
+		return fmt.Errorf("dev: %w", err)
+	}
+	return nil
+}
+
+// withImport calls fn if the Config names data to begin with, while that can be read.
+func (d *Dev) withImport(ctx context.Context, fn func(context.Context, snapshot.ImportOptions) error) error {
+	o := snapshot.ImportOptions{
+		Name: "import", Shard: Shard, Shards: d.cfg.Shards, Files: d.cfg.Import, Progress: d.cfg.Progress,
+		Databases: d.cfg.Settings.Databases, SkipUnsupported: d.cfg.SkipUnsupported, SkipUnsupportedIndexes: d.cfg.SkipUnsupportedIndexes, Alone: true,
+	}
+	switch {
+	case d.cfg.From.Dir != "":
+		return d.withOrigin(ctx, func(ctx context.Context, from *snapshot.Origin, shards *snapshot.Cluster) error {
+			o.Name, o.From, o.FromShards = "restored", from, shards
+			return fn(ctx, o)
+		})
+	case len(d.cfg.Import) > 0:
+		return fn(ctx, o)
+	}
+	return nil
+}
+
+func (d *Dev) recovery() recovery.Cluster {
+	return recovery.Cluster{Cluster: clusterlog.Open(d.etcd.client, d.store, nil, Cluster, d.cfg.Logger), Repo: d.repo()}
+}
+
+func (d *Dev) repo() *snapshot.Repo {
+	return snapshot.Open(d.store, Cluster, snapshot.Options{
+		Version: node.Version(), Logger: d.cfg.Logger, Keys: keyring.New(d.keys.master, d.store, Cluster), Encrypt: d.cfg.EncryptSnapshots,
+	})
+}
+
+// Imported is the snapshot that was made of Config.Import or Config.From, nil without.
+func (d *Dev) Imported() *snapshot.Imported { return d.imported }
+
+// Recovered is what was rebuilt from object storage, nil without
+// Config.Recover.
+func (d *Dev) Recovered() *recovery.Result { return d.recovered }

@@ -1,0 +1,51 @@
+package doctor
+
+import (
+	"net/http"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/redoubtdb/redoubt/internal/health"
+	"github.com/redoubtdb/redoubt/internal/history/clusterlog"
+	"github.com/redoubtdb/redoubt/internal/jobs/admin"
+	"github.com/redoubtdb/redoubt/internal/test/badobjects"
+	"github.com/redoubtdb/redoubt/internal/test/bubble"
+	"github.com/redoubtdb/redoubt/internal/test/sim/fabric"
+	"github.com/redoubtdb/redoubt/internal/test/sim/mems3"
+	"github.com/redoubtdb/redoubt/s3segments"
+)
+
+func TestQuickCheckRunsIfItCanCleanUp(t *testing.T) {
+	for mayDelete, want := range map[bool]Level{true: Problem, false: Unchecked} {
+		bubble.Test(t, func(t *testing.T) {
+			network := fabric.New(1)
+			defer network.Close()
+			cfg := new(mems3.Server).Config(network.Host("client"), "shop")
+			next := cfg.Transport
+			cfg.Transport = badobjects.Func(func(r *http.Request) (*http.Response, error) {
+				if strings.Contains(r.URL.Path, "/race/") {
+					r.Header.Del("If-None-Match")
+				} else if !mayDelete && r.URL.Query().Has("delete") {
+					return badobjects.Refuse(r, http.StatusForbidden, "AccessDenied"), nil
+				}
+				return next.RoundTrip(r)
+			})
+			store, err := s3segments.OpenStore(t.Context(), cfg)
+			if err != nil {
+				t.Fatal(err)
+			}
+			shard := s3segments.NewShard(store, 0)
+			if err := shard.PutOwner(t.Context(), shard.NewOwner("id", 1)); err != nil {
+				t.Fatal(err)
+			}
+			e := newExamination(Target{Cluster: admin.Open(clusterlog.Open(nil, store, nil, "shop", nil))}, Options{})
+			e.examineStore(t.Context())
+			report := reportOf(health.Explain(health.Facts{Examination: e.shared}))
+			left, _ := store.Folders(t.Context())
+			if len(left) != 1 || !slices.ContainsFunc(report, func(f Finding) bool { return f.Level == want && strings.Contains(f.Text, "concurrent") }) {
+				t.Errorf("want %s, got %q and the folders %q", want, report, left)
+			}
+		})
+	}
+}

@@ -1,0 +1,148 @@
+package pairstore
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"time"
+
+	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/redoubtdb/redoubt/internal/bucket/rolling"
+	"github.com/redoubtdb/redoubt/internal/region/pairing"
+	"github.com/redoubtdb/redoubt/internal/region/pairing/fitness"
+	"github.com/redoubtdb/redoubt/internal/storage/bucketkeys"
+	"github.com/redoubtdb/redoubt/s3segments"
+)
+
+const (
+	reportKey     = bucketkeys.PairReport
+	policyTimeout = 2 * time.Second
+)
+
+// RollingPolicy is for an overwritten object that the other region reads. It keeps the first key current until that
+// region has reported that it needs none.
+func RollingPolicy(etcd clientv3.KV, cluster string, unpaired rolling.Policy) func(context.Context) rolling.Policy {
+	return func(ctx context.Context) rolling.Policy {
+		ctx, cancel := context.WithTimeout(ctx, policyTimeout)
+		defer cancel()
+		own, _, err := Published(ctx, etcd, cluster)
+		if err != nil {
+			return rolling.Policy{Keep: true}
+		}
+		if own.Role() == pairing.RoleNone {
+			return unpaired
+		}
+		peer, _ := PublishedReport(ctx, etcd, cluster, own, own.Peer) // nil after a failure
+		return rolling.Policy{Keep: peer == nil || !peer.Rolling}
+	}
+}
+
+// PutReport replaces the region's report. All calls must pass the same etcd.
+func (b *Bucket) PutReport(ctx context.Context, etcd clientv3.KV, r *fitness.Report) error {
+	body, err := json.Marshal(r)
+	if err != nil {
+		return err
+	}
+	b.mu.Lock()
+	if b.report == nil {
+		b.report = rolling.NewWriter(b.store, reportKey, rolling.Options{
+			Metadata: map[string]string{"kind": "pair"}, Policy: RollingPolicy(etcd, r.Cluster, rolling.Policy{}), CountEvery: 10 * time.Minute,
+		})
+	}
+	b.mu.Unlock()
+	return b.report.Write(ctx, body)
+}
+
+// Report returns the report of the region with an ID, or nil.
+func (b *Bucket) Report(ctx context.Context, region string) (*fitness.Report, error) {
+	return b.PollReport(ctx, region, new(rolling.Poller))
+}
+
+// PollReport is Report with fewer requests, for a caller that accepts the Poller's delay.
+func (b *Bucket) PollReport(ctx context.Context, region string, p *rolling.Poller) (*fitness.Report, error) {
+	body, err := p.Read(ctx, b.store, reportKey)
+	if errors.Is(err, s3segments.ErrNotFound) {
+		return nil, nil
+	}
+	return decodeReport(body, region), err
+}
+
+// decodeReport treats a damaged report as a missing one, because the next one replaces it.
+func decodeReport(body []byte, region string) *fitness.Report {
+	r := new(fitness.Report)
+	if json.Unmarshal(body, r) != nil || r.Region != region {
+		return nil
+	}
+	return r
+}
+
+func reportEtcdKey(cluster string, own *pairing.Record, region string) string {
+	if region == own.Region {
+		return "/redoubt/" + cluster + "/fitness/own"
+	}
+	return "/redoubt/" + cluster + "/fitness/peer"
+}
+
+// PublishReport copies either region's report to the etcd of own, unless the cluster was deleted.
+func PublishReport(ctx context.Context, etcd clientv3.KV, cluster string, own *pairing.Record, r *fitness.Report) error {
+	value, err := json.Marshal(r)
+	if err != nil {
+		return err
+	}
+	return putIfPaired(ctx, etcd, cluster, reportEtcdKey(cluster, own, r.Region), string(value))
+}
+
+func putIfPaired(ctx context.Context, etcd clientv3.KV, cluster, key, value string) error {
+	_, err := etcd.Txn(ctx).If(clientv3.Compare(clientv3.CreateRevision(etcdKey(cluster)), ">", 0)).Then(clientv3.OpPut(key, value)).Commit()
+	return err
+}
+
+// PublishedReport reads the copy of a region's report in the etcd of own. It is nil if there is none.
+func PublishedReport(ctx context.Context, etcd clientv3.KV, cluster string, own *pairing.Record, region string) (*fitness.Report, error) {
+	resp, err := etcd.Get(ctx, reportEtcdKey(cluster, own, region))
+	if err != nil || len(resp.Kvs) == 0 {
+		return nil, err
+	}
+	return decodeReport(resp.Kvs[0].Value, region), nil
+}
+
+// Findings checks the reports in either region's etcd. There are none without a standby, or while the roles are changing.
+func Findings(ctx context.Context, etcd clientv3.KV, cluster string) (fitness.Findings, error) {
+	own, _, err := Published(ctx, etcd, cluster)
+	if err != nil || !own.HasStandby() {
+		return nil, err
+	}
+	ours, oursErr := PublishedReport(ctx, etcd, cluster, own, own.Region)
+	theirs, err := PublishedReport(ctx, etcd, cluster, own, own.Peer)
+	if err = errors.Join(oursErr, err); err != nil {
+		return nil, fmt.Errorf("read the regions' reports: %w", err)
+	}
+	if own.Role() == pairing.RoleStandby {
+		return fitness.Check(theirs, ours, time.Now()), nil
+	}
+	return fitness.Check(ours, theirs, time.Now()), nil
+}
+
+func keyErrorKey(cluster string, shard int) string {
+	return fmt.Sprintf("/redoubt/%s/fitness/key-errors/%04d", cluster, shard)
+}
+
+// SetKeyError records why a standby's node exits without its data key. A nil cause deletes the record.
+func SetKeyError(ctx context.Context, etcd clientv3.KV, cluster string, shard int, cause error) error {
+	if cause != nil {
+		return putIfPaired(ctx, etcd, cluster, keyErrorKey(cluster, shard), cause.Error())
+	}
+	_, err := etcd.Delete(ctx, keyErrorKey(cluster, shard))
+	return err
+}
+
+// KeyError returns what SetKeyError has recorded, or "".
+func KeyError(ctx context.Context, etcd clientv3.KV, cluster string, shard int) (string, error) {
+	resp, err := etcd.Get(ctx, keyErrorKey(cluster, shard))
+	if err != nil || len(resp.Kvs) == 0 {
+		return "", err
+	}
+	return string(resp.Kvs[0].Value), nil
+}

@@ -1,0 +1,92 @@
+package server
+
+import (
+	"context"
+	"log/slog"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/redoubtdb/redoubt/internal/base/backoff"
+	"github.com/redoubtdb/redoubt/internal/cadence"
+	"github.com/redoubtdb/redoubt/internal/server/home"
+	"github.com/redoubtdb/redoubt/internal/server/peer"
+	"github.com/redoubtdb/redoubt/internal/server/rolemove"
+)
+
+const (
+	// lostTrials is how many trials in a row a machine must lose before its control plane withdraws. That interrupts
+	// its jobs, and no client waits for it.
+	lostTrials = 3
+	// rejoinAfter is how long after the last lost trial the control plane stays withdrawn.
+	rejoinAfter = time.Minute
+)
+
+// bucketRoute gives up this machine's roles while it alone is cut off from the bucket.
+type bucketRoute struct {
+	self      string
+	history   *moveHistory
+	withdrawn *atomic.Pointer[string] // see rolemove.Report
+	log       *slog.Logger
+
+	inDoubt  func() bool
+	held     func() bool
+	trial    func(ctx context.Context, ports []string) []rolemove.Report
+	complain func(context.Context) // of this machine's primaries
+}
+
+func (s *supervisor) bucketRoute() bucketRoute {
+	return bucketRoute{
+		self: s.self.Name, history: &s.moves, withdrawn: &s.withdrawn, log: s.log, inDoubt: s.meter.bucketInDoubt,
+		held:  func() bool { return s.fitness().MovesOff || s.state().View.Recovering },
+		trial: s.tryEverywhere, complain: s.complainOfOwnShards,
+	}
+}
+
+// watch runs until ctx ends.
+func (b bucketRoute) watch(ctx context.Context) {
+	var lastLost time.Time
+	for lost := 0; backoff.Sleep(ctx, measureEvery) == nil; {
+		if (b.held() || time.Since(lastLost) > rejoinAfter) && b.withdrawn.Swap(nil) != nil {
+			b.log.Info("this machine's control plane may lead and run jobs again")
+		}
+		var reports []rolemove.Report
+		if !b.held() && b.inDoubt() {
+			reports = b.trial(ctx, nil)
+		}
+		f := rolemove.Among(reports, rolemove.ControlPlane(b.self), b.self, rolemove.LostBucket)
+		if !f.Unfit() {
+			lost = 0
+			continue
+		}
+		lost, lastLost = lost+1, time.Now()
+		b.complain(ctx)
+		if d := rolemove.Decide(f); d.Evidence != "" && lost >= lostTrials && b.withdrawn.CompareAndSwap(nil, &d.Evidence) {
+			b.history.add(rolemove.Attempt{Move: d.Move})
+			b.log.Warn("this machine's control plane leaves the leadership and the jobs to others", "evidence", d.Evidence)
+		}
+	}
+}
+
+// WatchFitness follows the report of the server in dir for one of its children, until stop is called. The last report
+// stands while the server does not answer.
+func WatchFitness(ctx context.Context, dir home.Dir) (latest func() rolemove.Report, stop func(), _ error) {
+	state, err := dir.Load()
+	if err != nil {
+		return nil, nil, err
+	}
+	var last atomic.Pointer[rolemove.Report]
+	last.Store(new(rolemove.Report))
+	ctx, cancel := context.WithCancel(ctx)
+	var watching sync.WaitGroup
+	watching.Go(func() {
+		server := peer.NewClient(dir)
+		defer server.Close()
+		for ; ctx.Err() == nil; _ = cadence.Sleep(ctx, measureEvery) {
+			if r, err := peer.Fitness.Call(ctx, server, state.Self, peer.None{}); err == nil {
+				last.Store(&r)
+			}
+		}
+	})
+	return func() rolemove.Report { return *last.Load() }, func() { cancel(); watching.Wait() }, nil
+}

@@ -1,0 +1,157 @@
+package server
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/redoubtdb/redoubt/control/wire"
+	"github.com/redoubtdb/redoubt/etcdfence"
+	"github.com/redoubtdb/redoubt/internal/base/wallclock"
+	"github.com/redoubtdb/redoubt/internal/health"
+	"github.com/redoubtdb/redoubt/internal/health/probe"
+	"github.com/redoubtdb/redoubt/internal/server/home"
+	"github.com/redoubtdb/redoubt/internal/server/peer"
+	"github.com/redoubtdb/redoubt/internal/server/roster"
+	"github.com/redoubtdb/redoubt/node/observer"
+)
+
+// checkup gathers the facts of an installation's health. It needs neither etcd nor the API, and is not safe for
+// concurrent use.
+type checkup struct {
+	etcd        *clientv3.Client
+	peers       peer.Client
+	observers   map[string]*observer.Observer // by cluster; kept between checks
+	observerTTL time.Duration                 // of their registrations; 0: the default
+}
+
+// facts covers all machines, and all clusters unless only names one.
+func (c *checkup) facts(ctx context.Context, state home.State, only string) health.Facts {
+	s, quorum := c.survey(ctx, state.View)
+	f := health.Facts{Installation: describeMachines(ctx, c.etcd, c.peers, state.Self, s, quorum), Now: time.Now()}
+	used := map[string]*observer.Observer{}
+	if quorum && !s.Recovering {
+		if last := published(ctx, c.etcd); health.Current(last, f.Now) {
+			f.Follow(last)
+		}
+		f.Fleet = health.Gather(ctx, c.etcd, only, func(name string) *observer.Observer {
+			if used[name] = c.observers[name]; used[name] == nil {
+				used[name] = observer.New(etcdfence.Open(c.etcd, name, 0, etcdfence.Options{NodeTTL: c.observerTTL}))
+			}
+			delete(c.observers, name)
+			return used[name]
+		})
+	}
+	c.release()
+	c.observers = used
+	return f
+}
+
+// release closes the observers.
+func (c *checkup) release() {
+	var all sync.WaitGroup
+	for _, o := range c.observers {
+		all.Go(func() { probe.Unregister(o) })
+	}
+	all.Wait()
+	c.observers = nil
+}
+
+// survey asks a second time before it reports that etcd or a machine is silent. One failure may be an election.
+func (c *checkup) survey(ctx context.Context, saved roster.View) (s roster.Survey, quorum bool) {
+	s = roster.Survey{View: saved, Statuses: map[string]roster.Status{}}
+	for range 2 {
+		if !quorum {
+			if v, err := readView(ctx, c.etcd); err == nil && v.Generation >= saved.Generation {
+				s.View, quorum = v, true
+			}
+		}
+		more, _ := c.peers.Survey(ctx, roster.View{Machines: slices.DeleteFunc(slices.Clone(s.Machines), s.Up)})
+		maps.Copy(s.Statuses, more.Statuses)
+	}
+	return s, quorum
+}
+
+// describeMachines adds the vitals of the machines that have answered a survey.
+func describeMachines(ctx context.Context, etcd clientv3.KV, peers peer.Client, self roster.Machine, s roster.Survey, quorum bool) *health.Installation {
+	ctx, cancel := context.WithTimeout(ctx, etcdTimeout)
+	defer cancel()
+	in := &health.Installation{
+		SeenFrom: self.Name, Quorum: quorum, DataLost: !quorum && lossOf(s).Certain, Recovering: s.Recovering,
+		Machines: make([]health.Machine, len(s.Machines)),
+	}
+	var all sync.WaitGroup
+	var transitions map[string]roster.Transition
+	if quorum {
+		all.Go(func() { transitions = readTransitions(ctx, etcd) })
+	}
+	for i, m := range s.Machines {
+		status := s.Statuses[m.ID]
+		if status.Settings != nil && in.Pending == "" {
+			in.Pending = status.Settings.Pending
+		}
+		in.Machines[i] = health.Machine{
+			MachineHealth: wire.MachineHealth{
+				Name: m.Name, Address: m.Address, AZ: m.AZ, Role: string(s.Role(m)), Status: s.Phase(m), Version: status.Version, Certificates: status.Certificates,
+			},
+			Up: s.Up(m), Voter: s.Role(m) == roster.Voter, Serving: s.Healthy(m), Problem: status.Problem,
+		}
+		all.Go(func() { in.Machines[i].Vitals, in.Machines[i].Clock = measureMachine(ctx, peers, m, s.Up(m)) })
+	}
+	all.Wait()
+	for i, m := range s.Machines {
+		in.Machines[i].Restarting, in.Machines[i].Joining = transitions[m.ID] == roster.Restarting, transitions[m.ID] == roster.Joining
+	}
+	return in
+}
+
+// measureMachine returns nil for what it cannot learn. It also reads the clock of a machine that seems to be down,
+// because that clock may be the reason.
+func measureMachine(ctx context.Context, peers peer.Client, m roster.Machine, up bool) (v *health.Vitals, _ *wallclock.Offset) {
+	if asked := time.Now(); up {
+		if v, _ = peer.Vitals.Call(ctx, peers, m, peer.None{}); v != nil && !v.Time.IsZero() {
+			now := time.Now()
+			return v, new(wallclock.OffsetOf(v.Time, 0, asked, now, now))
+		}
+	}
+	ctx, cancel := context.WithTimeout(ctx, etcdTimeout/2)
+	defer cancel()
+	if offset, err := peers.Clock(ctx, m); err == nil {
+		return v, &offset
+	}
+	return v, nil
+}
+
+// published returns the zero value if etcd has no result, or does not answer.
+func published(ctx context.Context, etcd *clientv3.Client) wire.Health {
+	ctx, cancel := context.WithTimeout(ctx, etcdTimeout)
+	defer cancel()
+	h, _, _ := health.Published(ctx, etcd)
+	return h
+}
+
+// HealthFacts checks all machines now, and all clusters unless only names one.
+func (in *Installation) HealthFacts(ctx context.Context, only string) health.Facts {
+	c := checkup{etcd: in.etcd, peers: in.peers}
+	defer c.release()
+	in.reload()
+	f := c.facts(ctx, in.State, only)
+	in.addBucketClock(ctx, f.Installation)
+	return f
+}
+
+// MachinesHealth returns the health of the machines of a Survey, without that of the clusters.
+func (in *Installation) MachinesHealth(ctx context.Context, s roster.Survey, quorum bool) wire.Health {
+	f := health.Facts{Installation: describeMachines(ctx, in.etcd, in.peers, in.State.Self, s, quorum), Now: time.Now()}
+	if quorum && !s.Recovering {
+		ctx, cancel := context.WithTimeout(ctx, etcdTimeout)
+		defer cancel()
+		f.Fleet = health.GatherHosts(ctx, in.etcd)
+	}
+	in.addBucketClock(ctx, f.Installation)
+	return health.Derive(f)
+}

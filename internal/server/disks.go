@@ -1,0 +1,62 @@
+package server
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/redoubtdb/redoubt/internal/history/rescue"
+	"github.com/redoubtdb/redoubt/internal/jobs/recovery/etcddisk"
+	"github.com/redoubtdb/redoubt/internal/server/home"
+	"github.com/redoubtdb/redoubt/internal/server/peer"
+)
+
+// diskTimeout is how long a server has to read its old etcd data.
+const diskTimeout = 10 * time.Minute
+
+// OldDisks returns the log heads in the etcd data that the servers have set aside, and the names of the servers that
+// cannot be asked. It changes nothing.
+func (in *Installation) OldDisks(ctx context.Context) (all []rescue.Disk, skipped []string) {
+	s, _ := in.Survey(ctx)
+	again, _ := in.peers.Survey(ctx, s.View) // one slow answer must not cost a disk
+	for _, m := range s.Machines {
+		_, up := s.Statuses[m.ID]
+		_, upAgain := again.Statuses[m.ID]
+		var disks []rescue.Disk
+		var err error
+		switch {
+		case m.ID == in.State.Self.ID: // its supervisor may be older than this command
+			disks, err = readOldDisks(ctx, in.Dir)
+		case up || upAgain:
+			asking, cancel := context.WithTimeout(ctx, diskTimeout)
+			disks, err = peer.OldDisks.Call(asking, in.peers, m, peer.None{})
+			cancel()
+		default:
+			skipped = append(skipped, m.Name)
+		}
+		if errors.Is(err, peer.ErrUnknownRoute) {
+			skipped = append(skipped, m.Name)
+		} else if err != nil {
+			disks = []rescue.Disk{{Name: "the old etcd data", Error: err.Error()}}
+		}
+		for _, d := range disks {
+			d.Name += " on server " + m.Name
+			all = append(all, d)
+		}
+	}
+	return all, skipped
+}
+
+func (s *supervisor) oldDisks(ctx context.Context, _ peer.None) ([]rescue.Disk, error) {
+	return readOldDisks(ctx, s.dir)
+}
+
+func readOldDisks(ctx context.Context, dir home.Dir) (disks []rescue.Disk, _ error) {
+	paths, err := dir.Asides()
+	for _, path := range paths {
+		if etcddisk.Exists(path) {
+			disks = append(disks, etcddisk.Read(ctx, path, dir.Path(home.Temp)))
+		}
+	}
+	return disks, err
+}

@@ -1,0 +1,115 @@
+package server
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/redoubtdb/redoubt/internal/health"
+	"github.com/redoubtdb/redoubt/internal/server/peer"
+	"github.com/redoubtdb/redoubt/internal/server/rolemove"
+	"github.com/redoubtdb/redoubt/internal/server/roster"
+)
+
+// moveHistory has the automatic moves that this process has attempted or declined. It is kept in memory, because the
+// disk and etcd may be the fault. It is safe for concurrent use.
+type moveHistory struct {
+	mu    sync.Mutex
+	all   []timedAttempt
+	stays map[string]timedStay // by primary
+}
+
+// stayMemory outlasts the pause between two reviews of a lasting fault.
+const stayMemory = 4 * complainEvery
+
+type timedStay struct {
+	health.Stay
+	at time.Time
+}
+
+type timedAttempt struct {
+	rolemove.Attempt
+	at time.Time
+}
+
+func (h *moveHistory) add(a rolemove.Attempt) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.all = append(h.all, timedAttempt{a, time.Now()})
+}
+
+func (h *moveHistory) recent() (attempts []rolemove.Attempt) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.all = slices.DeleteFunc(h.all, func(a timedAttempt) bool { return time.Since(a.at) >= rolemove.Memory })
+	for _, a := range h.all {
+		a.Age = time.Since(a.at)
+		attempts = append(attempts, a.Attempt)
+	}
+	return attempts
+}
+
+func (h *moveHistory) noteStay(primary string, s health.Stay) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if h.stays == nil {
+		h.stays = map[string]timedStay{}
+	}
+	h.stays[primary] = timedStay{s, time.Now()}
+}
+
+func (h *moveHistory) recentStays() map[string]health.Stay {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	maps.DeleteFunc(h.stays, func(_ string, s timedStay) bool { return s.Why == "" || time.Since(s.at) >= stayMemory })
+	all := map[string]health.Stay{}
+	for primary, s := range h.stays {
+		all[primary] = s.Stay
+	}
+	return all
+}
+
+// describeMoves adds to the machine's vitals why primaries stay where they are.
+func (s *supervisor) describeMoves(v *health.Vitals) {
+	settings := s.status.Load().Settings
+	v.MovesOff, v.Stays = settings != nil && settings.AutomaticMoves == roster.MovesOff, s.moves.recentStays()
+}
+
+// fitness returns this machine's report. It waits for neither the disk nor etcd.
+func (s *supervisor) fitness() rolemove.Report {
+	status, r := s.status.Load(), s.meter.fitness()
+	r.Machine, r.Attempts = s.self.Name, s.moves.recent()
+	r.MovesOff, r.Stopping = status.Settings.AutomaticMoves != roster.MovesOn, status.Problem == stoppingProblem
+	r.EtcdStalled = !status.Quorum || status.Serving == 0
+	if why := s.withdrawn.Load(); why != nil {
+		r.Withdrawn = *why
+	}
+	return r
+}
+
+func askFitness(ctx context.Context, peers peer.Client, machines []roster.Machine) []rolemove.Report {
+	return gatherReports(ctx, tick, machines, func(ctx context.Context, m roster.Machine) (rolemove.Report, error) {
+		return peer.Fitness.Call(ctx, peers, m, peer.None{})
+	})
+}
+
+// gatherReports returns a report for each machine. That of a silent machine or an earlier version has only the name,
+// so it is neither better nor worse than any other.
+func gatherReports(ctx context.Context, within time.Duration, machines []roster.Machine, ask func(context.Context, roster.Machine) (rolemove.Report, error)) []rolemove.Report {
+	ctx, cancel := context.WithTimeout(ctx, within)
+	defer cancel()
+	reports := make([]rolemove.Report, len(machines))
+	var all sync.WaitGroup
+	for i, m := range machines {
+		all.Go(func() {
+			if r, err := ask(ctx, m); err == nil {
+				reports[i] = r
+			}
+			reports[i].Machine = m.Name
+		})
+	}
+	all.Wait()
+	return reports
+}

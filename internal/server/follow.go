@@ -1,0 +1,172 @@
+package server
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+	"time"
+
+	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/redoubtdb/redoubt/internal/etcd/etcdmember"
+	"github.com/redoubtdb/redoubt/internal/server/home"
+	"github.com/redoubtdb/redoubt/internal/server/member"
+	"github.com/redoubtdb/redoubt/internal/server/roster"
+)
+
+var errNoQuorum = errors.New("waiting for etcd's quorum")
+
+// readView tries twice, first briefly. A request may go to a silent member, which the client avoids after a timeout.
+func readView(ctx context.Context, etcd *clientv3.Client) (v roster.View, err error) {
+	for _, timeout := range []time.Duration{etcdTimeout / 4, etcdTimeout * 3 / 4} {
+		attempt, cancel := context.WithTimeout(ctx, timeout)
+		v, err = roster.Read(attempt, etcd)
+		if cancel(); err == nil {
+			break
+		}
+	}
+	return v, err
+}
+
+// refresh reads and saves the current view. If that fails, it asks other servers where etcd is.
+func (s *supervisor) refresh(ctx context.Context) (*roster.View, error) {
+	known := s.state().View
+	if newer := s.newer.Swap(nil); newer != nil && newer.Generation > known.Generation {
+		s.setEndpoints(*newer)
+		return nil, errors.New("moving to the recovered etcd")
+	}
+	v, err := readView(ctx, s.etcd)
+	if _, listed := v.ByID(s.self.ID); err != nil || !listed || v.Precedes(known) || s.replaced(v.Generation) {
+		s.log.Debug("cannot read the roster", "err", err)
+		return nil, s.search(ctx, known, err)
+	}
+	if !v.Locates(s.self) {
+		if v, err = s.recordAddress(ctx, v); err != nil {
+			return nil, err
+		}
+	}
+	if v.Generation > known.Generation {
+		s.log.Warn("a recovery has replaced etcd; moving to the new one", "generation", v.Generation)
+		s.services.stop()
+		s.member.stop()
+		if err := member.SetAside(s.dir, s.log); err != nil {
+			return nil, err
+		}
+	}
+	if !v.Same(known) || known.Revision == 0 {
+		if err := s.update(func(next *home.State) { next.View = v }); err != nil {
+			return nil, err
+		}
+	}
+	return &v, s.pointTo(v)
+}
+
+func (s *supervisor) setEndpoints(v roster.View) {
+	if urls := v.Endpoints(); !slices.Equal(urls, s.etcd.Endpoints()) {
+		s.etcd.SetEndpoints(urls...)
+	}
+}
+
+// pointTo makes all processes on this machine use the voters of v.
+func (s *supervisor) pointTo(v roster.View) error {
+	s.setEndpoints(v)
+	file := s.dir.Path(home.Members)
+	if urls, err := etcdmember.Read(file); err == nil && slices.Equal(slices.Sorted(slices.Values(urls)), v.Endpoints()) {
+		_ = etcdmember.Confirm(file) // or else each process asks etcd
+		return nil
+	}
+	return etcdmember.Write(file, v.Endpoints())
+}
+
+// replaced reports whether a finished recovery has replaced a generation.
+func (s *supervisor) replaced(generation int) bool {
+	hints, _ := s.hints.get() // then nothing is known
+	return hints.Heartbeats.Established() > generation
+}
+
+func (s *supervisor) setStaleDataAside() error {
+	if hasData, err := member.HasData(s.dir); err != nil || !hasData {
+		return err
+	}
+	s.log.Warn("this machine's etcd data is an old copy, and will not be used")
+	s.member.stop()
+	s.services.stop()
+	return member.SetAside(s.dir, s.log)
+}
+
+// tendMember starts, stops or discards this machine's etcd member. current is nil without a quorum.
+func (s *supervisor) tendMember(current *roster.View, status *roster.Status) error {
+	stale, err := s.clock.Stale(s.state().MemberID)
+	if stale {
+		err = s.setStaleDataAside()
+	}
+	if err != nil {
+		return err
+	}
+	if s.replaced(s.state().View.Generation) {
+		s.member.stop()
+		return nil
+	}
+	if status.HasData, err = member.HasData(s.dir); err != nil {
+		status.HasData = true // not known to be lost
+		return err
+	}
+	args := []string{"server", "etcd", "--dir", string(s.dir), "--log-level", s.cfg.LogLevel, "--log-format", s.cfg.LogFormat}
+	switch roster.DutyOf(s.self, status.HasData, s.state().MemberID, current) {
+	case roster.Idle:
+		s.member.stop()
+	case roster.Resume:
+		s.member.ensure(args)
+	case roster.ReportLoss:
+		s.member.stop()
+		own, _ := current.MemberOf(s.self)
+		status.Lost = own.ID
+	case roster.Discard:
+		s.member.stop()
+		return member.SetAsideReplaced(s.dir, s.log)
+	case roster.Join:
+		own, _ := current.MemberOf(s.self)
+		if s.member.running() && own.ID == s.state().MemberID {
+			return nil
+		}
+		s.member.stop()
+		// A database without its raft log may be left.
+		if err := os.RemoveAll(s.dir.Path(home.EtcdMember)); err != nil {
+			return err
+		}
+		if err := s.update(func(next *home.State) { next.MemberID = own.ID }); err != nil {
+			return err
+		}
+		s.member.ensure(append(args, "--learner"))
+	}
+	return nil
+}
+
+// checkMember returns an error unless the machine plays its part in etcd.
+func (s *supervisor) checkMember(ctx context.Context, v roster.View, status *roster.Status) error {
+	if v.Role(s.self) == roster.Worker {
+		if len(v.Members) < roster.Voters {
+			return fmt.Errorf("waiting to be added to etcd, whose leader must reach %s", s.self.ServerAddr())
+		}
+		return nil
+	}
+	h, err := memberHealth(ctx, s.local)
+	if err != nil {
+		s.checked.Store(nil)
+		s.log.Debug("the etcd member is not healthy", "err", err)
+		return errors.New("waiting for its etcd member")
+	}
+	s.checked.Store(&lastCheck{time.Now(), v, h})
+	if status.Serving = h.ID; h.Full {
+		return errors.New("etcd is full: if that lasts, check that logs reach the bucket, or raise --etcd-quota")
+	}
+	return nil
+}
+
+func memberHealth(ctx context.Context, local member.Local) (member.Health, error) {
+	ctx, cancel := context.WithTimeout(ctx, etcdTimeout)
+	defer cancel()
+	return local.Health(ctx)
+}

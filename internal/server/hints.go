@@ -1,0 +1,99 @@
+package server
+
+import (
+	"context"
+	"errors"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/redoubtdb/redoubt/internal/cadence"
+	"github.com/redoubtdb/redoubt/internal/server/founding"
+	"github.com/redoubtdb/redoubt/internal/server/home"
+	"github.com/redoubtdb/redoubt/internal/server/member"
+	"github.com/redoubtdb/redoubt/internal/server/roster"
+)
+
+// A machine reads the bucket's hints every hintsEvery, and every searchEvery while it has no quorum.
+const (
+	hintsEvery  = time.Minute
+	searchEvery = 2 * time.Second
+)
+
+// hintCache exchanges hints through the bucket in the background, so that an outage of S3 delays no check.
+type hintCache struct {
+	bucket founding.Bucket
+	clock  *member.Clock
+
+	last    atomic.Pointer[founding.Hints]
+	failure atomic.Pointer[error]
+	beating sync.Mutex // an earlier heartbeat must not overwrite a later one
+	beater  founding.Beater
+}
+
+// get returns the last hints, or why there are none yet.
+func (h *hintCache) get() (founding.Hints, error) {
+	if hints := h.last.Load(); hints != nil {
+		return *hints, nil
+	}
+	if err := h.failure.Load(); err != nil {
+		return founding.Hints{}, *err
+	}
+	return founding.Hints{}, errors.New("no answer yet")
+}
+
+// run reads the hints until ctx ends. If state is that of a machine that has moved, it also announces the address.
+func (h *hintCache) run(ctx context.Context, state home.State, hasQuorum func() bool) {
+	for read := (time.Time{}); ; {
+		limited, cancel := context.WithTimeout(ctx, changeTimeout)
+		if time.Since(read) > hintsEvery || !hasQuorum() {
+			if err := h.read(limited); err != nil {
+				h.failure.Store(&err)
+			} else {
+				read = time.Now()
+			}
+		}
+		if state.Moved && h.bucket.Announce(limited, state.Self) == nil {
+			state.Moved = false
+		}
+		if cancel(); cadence.Sleep(ctx, searchEvery) != nil {
+			return
+		}
+	}
+}
+
+func (h *hintCache) read(ctx context.Context) error {
+	hints, err := h.bucket.Hints(ctx)
+	if err != nil {
+		return err
+	}
+	for _, beat := range hints.Heartbeats {
+		h.clock.Learn(beat.Clock)
+	}
+	h.last.Store(&hints)
+	return nil
+}
+
+// beat writes a heartbeat that outdates every existing copy of the leader's data. It needs the previous one, which may
+// outdate that data itself.
+func (h *hintCache) beat(ctx context.Context, v roster.View, leader roster.Machine) error {
+	h.beating.Lock()
+	defer h.beating.Unlock()
+	if _, err := h.get(); err != nil {
+		return err
+	}
+	own, _ := v.MemberOf(leader)
+	notAdvanced := h.clock.Advance(own.ID)
+	if errors.Is(notAdvanced, member.ErrStale) {
+		return notAdvanced
+	}
+	// A full disk does not silence a quorum that still works.
+	return errors.Join(notAdvanced, h.beater.Beat(ctx, h.bucket, v, h.clock.Known()))
+}
+
+// yield notes that another machine leads, and may continue the heartbeat under another key.
+func (h *hintCache) yield() {
+	h.beating.Lock()
+	defer h.beating.Unlock()
+	h.beater = founding.Beater{}
+}

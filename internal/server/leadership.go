@@ -1,0 +1,92 @@
+package server
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/redoubtdb/redoubt/control/wire"
+	"github.com/redoubtdb/redoubt/internal/cadence"
+	"github.com/redoubtdb/redoubt/internal/server/rolemove"
+	"github.com/redoubtdb/redoubt/internal/server/roster"
+)
+
+// resign passes etcd's leadership to the fittest healthy voter, if this machine has it and there is one.
+func (c coordinator) resign(ctx context.Context) error {
+	if !leads(ctx, c.local) {
+		return nil
+	}
+	s, err := c.survey(ctx)
+	if next := c.leadershipFacts(ctx, s.View, s.Healthy).Successors(); len(next) > 0 {
+		return c.moveLeader(ctx, s.View, next[0].Machine, etcdTimeout)
+	}
+	return err
+}
+
+// isLeader is like leads, but takes the member's word for it, and so works while etcd is slow.
+func (c coordinator) isLeader(ctx context.Context) bool {
+	ctx, cancel := context.WithTimeout(ctx, etcdTimeout)
+	defer cancel()
+	return c.local.IsLeader(ctx)
+}
+
+// leadershipFacts compares this machine with the other voters that are eligible.
+func (c coordinator) leadershipFacts(ctx context.Context, v roster.View, eligible func(roster.Machine) bool) rolemove.Facts {
+	others := slices.DeleteFunc(v.With(roster.Voter), func(m roster.Machine) bool { return m.ID == c.self.ID || !eligible(m) })
+	return rolemove.Facts{Role: rolemove.EtcdLeader, Compare: rolemove.SlowerDisk, Others: askFitness(ctx, c.peers, others), Holder: c.fitness()}
+}
+
+func (c coordinator) moveLeader(ctx context.Context, v roster.View, to string, timeout time.Duration) error {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	m, _ := v.ByName(to)
+	next, _ := v.MemberOf(m)
+	_, err := c.local.MoveLeader(ctx, next.ID)
+	return err
+}
+
+// watchLeadership hands etcd's leadership over whenever this machine is unfit for it, until ctx ends. Only the leader
+// can do that, and one that hangs altogether loses an election instead. A slow leader makes requests time out, so
+// this uses the saved view, and does not wait for a quorum or take the roster's lock.
+func (c coordinator) watchLeadership(ctx context.Context, saved func() roster.View, history *moveHistory) {
+	for cadence.Sleep(ctx, tick/2) == nil {
+		if !c.fitness().SlowDisk() {
+			continue
+		}
+		// Each of these requests can wait for a commit to the slow disk.
+		v, held := saved(), false
+		var lock sync.WaitGroup
+		lock.Go(func() { held = v.Recovering || c.locked(ctx) })
+		leader := c.isLeader(ctx)
+		if lock.Wait(); !leader {
+			continue
+		}
+		facts := c.leadershipFacts(ctx, v, func(m roster.Machine) bool { return !m.Removing && !m.Moving })
+		facts.Held = held
+		if d := rolemove.Decide(facts); d != (rolemove.Decision{}) {
+			c.stepDown(ctx, v, d, history)
+		}
+	}
+}
+
+// locked reports whether another voter may be about to restart, pause or leave. No answer is no hold, because the
+// slow disk may be its cause.
+func (c coordinator) locked(ctx context.Context) bool {
+	ctx, cancel := context.WithTimeout(ctx, tick)
+	defer cancel()
+	locked, err := roster.Locked(ctx, c.local.Client)
+	return err == nil && locked
+}
+
+func (c coordinator) stepDown(ctx context.Context, v roster.View, d rolemove.Decision, history *moveHistory) {
+	// A slow member also takes long to learn that its request has succeeded.
+	err := c.moveLeader(ctx, v, d.To, changeTimeout)
+	history.add(rolemove.Attempt{Move: d.Move, Failed: err != nil})
+	if err != nil {
+		c.log.Warn("cannot hand etcd's leadership over", "to", d.To, "evidence", d.Evidence, "err", err)
+		return
+	}
+	c.announce(ctx, c.self, wire.Warning, "EtcdLeaderMoved", fmt.Sprintf("moved etcd's leadership from %s to %s, because %s", d.From, d.To, d.Evidence))
+}

@@ -1,0 +1,116 @@
+package server
+
+import (
+	"maps"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/redoubtdb/redoubt/internal/server/founding"
+	"github.com/redoubtdb/redoubt/internal/server/home"
+	"github.com/redoubtdb/redoubt/internal/server/roster"
+	"github.com/redoubtdb/redoubt/internal/test/bubble"
+	"github.com/redoubtdb/redoubt/internal/test/sim/fabric"
+	"github.com/redoubtdb/redoubt/internal/test/sim/mems3"
+	"github.com/redoubtdb/redoubt/internal/test/stores"
+	"github.com/redoubtdb/redoubt/s3segments"
+	"github.com/redoubtdb/redoubt/snapshot"
+)
+
+func voters(generation int, names string) roster.View {
+	v := roster.View{Generation: generation}
+	for i, name := range strings.Fields(names) {
+		m := roster.Machine{ID: name, Name: name, Address: "127.0.0.1", EtcdPort: 3 * i}
+		v.Machines, v.Members = append(v.Machines, m), append(v.Members, roster.Member{ID: uint64(i + 1), RaftURL: m.RaftURL()})
+	}
+	return v
+}
+
+func answering(names string) roster.Survey {
+	s := roster.Survey{Statuses: map[string]roster.Status{}}
+	for name := range strings.FieldsSeq(names) {
+		s.Statuses[name] = roster.Status{}
+	}
+	return s
+}
+
+func TestRivals(t *testing.T) {
+	rebuilt := voters(3, "z")
+	rebuilt.Recovering = true
+	beats := founding.Heartbeats{1: {View: voters(1, "x")}, 2: {View: voters(2, "a b c")}, 3: {View: rebuilt}}
+	for _, c := range []struct {
+		up   string
+		own  int
+		want []int
+	}{
+		{"", 0, []int{2, 3}},
+		{"z", 3, []int{2}},
+		{"a", 3, []int{2}},
+		{"a b", 3, nil},
+	} {
+		if got := slices.Sorted(maps.Keys(rivals(beats, answering(c.up), c.own))); !slices.Equal(got, c.want) {
+			t.Errorf("%+v: got %v", c, got)
+		}
+	}
+}
+
+func TestHeartbeatRefusesATakeover(t *testing.T) {
+	s3 := stores.StartVersityGW(t)
+	bucket, err := founding.Open(t.Context(), s3segments.Config{URL: s3.URL("prod"), Endpoint: s3.Endpoint, Region: s3.Region, PathStyle: true, AccessKey: s3.AccessKey, SecretKey: s3.SecretKey})
+	must(t, err)
+	defer bucket.Close()
+	must(t, new(founding.Beater).Beat(t.Context(), bucket, voters(1, "a b c"), nil))
+	first, err := bucket.Heartbeats(t.Context())
+	must(t, err)
+	check := livenessCheck{first, time.Now().Add(-watchTime)}
+	must(t, check.run(t.Context(), bucket, answering("c"), 0))
+	must(t, new(founding.Beater).Beat(t.Context(), bucket, voters(1, "a b c"), nil))
+	if err := check.run(t.Context(), bucket, answering("c"), 0); !roster.IsRefusal(err) || !strings.Contains(err.Error(), "among a (127.0.0.1), b (127.0.0.1), and") {
+		t.Errorf("got %v", err)
+	}
+}
+
+func TestStaleCopyIsRefusedWithoutThePresentEndpoint(t *testing.T) {
+	ctx, s3, v := t.Context(), stores.StartVersityGW(t), voters(1, "a")
+	open := func(secret string) founding.Bucket {
+		b, err := founding.Open(ctx, s3segments.Config{URL: s3.URL("prod"), Endpoint: s3.Endpoint, Region: s3.Region, PathStyle: true, AccessKey: s3.AccessKey, SecretKey: secret})
+		must(t, err)
+		t.Cleanup(func() { b.Close() })
+		return b
+	}
+	s := &supervisor{self: v.Machines[0], bucket: open("revoked"), etcd: stores.StartEtcd(t, 1, stores.EtcdOptions{}).Client(t)}
+	s.saved.Store(&home.State{View: v})
+	other, shared := open(s3.SecretKey), home.Shared{StoreEndpoint: s3.Endpoint}
+	must(t, new(founding.Beater).Beat(ctx, other, v, nil))
+	for _, why := range []string{"neither", "a copy"} {
+		if err := s.checkSameBucket(ctx, other, shared); !roster.IsRefusal(err) || !strings.Contains(err.Error(), why) {
+			t.Errorf("got %v, want %q", err, why)
+		}
+		must(t, roster.RecordHeartbeat(ctx, s.etcd, time.Now()))
+	}
+	must(t, new(founding.Beater).Beat(ctx, other, v, nil))
+	must(t, s.checkSameBucket(ctx, other, shared))
+}
+
+func TestMirrorsReportRefusesARebuild(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		network := fabric.New(1)
+		defer network.Close()
+		bucket, err := founding.Open(t.Context(), new(mems3.Server).Config(network.Host("client"), ""))
+		must(t, err)
+		defer bucket.Close()
+		report := func() error {
+			body := `{"reported":"` + time.Now().Format(time.RFC3339) + `"}`
+			return bucket.Folder("shop").Put(t.Context(), snapshot.MirrorHeartbeatKey, []byte(body), s3segments.PutOptions{})
+		}
+		must(t, report())
+		must(t, checkMirrorsSilent(t.Context(), bucket, []string{"shop"}))
+		reported := make(chan error, 1)
+		time.AfterFunc(watchTime/2, func() { reported <- report() })
+		if err := checkMirrorsSilent(t.Context(), bucket, []string{"shop"}); !roster.IsRefusal(err) {
+			t.Errorf("got %v", err)
+		}
+		must(t, <-reported)
+	})
+}

@@ -1,0 +1,60 @@
+package server
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+
+	"github.com/redoubtdb/redoubt/control/agent"
+	"github.com/redoubtdb/redoubt/internal/server/home"
+	"github.com/redoubtdb/redoubt/internal/server/peer"
+	"github.com/redoubtdb/redoubt/internal/server/roster"
+)
+
+// moveAdvice is for a machine that may have lost its address.
+const moveAdvice = "If a machine's address has changed, stop its server and run `redoubt server --address NEW` on it"
+
+// checkMove refuses an address that the machine does not have, and a copy of a server that is still running.
+func checkMove(ctx context.Context, dir home.Dir, from roster.Machine, to home.State) error {
+	if err := cmp.Or(checkMachine(to.Self), checkPorts(to)); err != nil {
+		return err
+	}
+	peers := peer.NewClient(dir)
+	defer peers.Close()
+	ctx, cancel := context.WithTimeout(ctx, changeTimeout)
+	defer cancel()
+	if _, err := peer.Status.Call(ctx, peers, from, peer.None{}); err == nil {
+		return roster.Refusef("server %s is running at %s, so %s is a copy of its directory. To add this machine, move the copy away and use --join", from.Name, from.At(from.EtcdPort), dir)
+	}
+	return nil
+}
+
+// recordAddress updates a roster that has this machine elsewhere. Only the operator's request counts, so that a
+// directory that was left behind does not take the server back.
+func (s *supervisor) recordAddress(ctx context.Context, v roster.View) (roster.View, error) {
+	if record, _ := v.ByID(s.self.ID); !s.state().Moved {
+		return v, fmt.Errorf("server %s has moved to %s since this directory was in use. If it no longer runs there, run `redoubt server remove %[1]s` on "+
+			"another server. To use this machine, %[3]s", record.Name, record.At(record.EtcdPort), fmt.Sprintf(rejoinAdvice, s.dir))
+	}
+	ctx, cancel := context.WithTimeout(ctx, changeTimeout)
+	defer cancel()
+	v, err := roster.Move(ctx, s.etcd, s.self)
+	if err != nil {
+		return v, fmt.Errorf("changing its address: %w", err)
+	}
+	return v, nil
+}
+
+// finishMove stops the nodes and the relay that listen on the former address, unless a recovery needs their memory.
+// The agent starts new ones.
+func (s *supervisor) finishMove() error {
+	if state := s.state(); !state.Moved || state.View.Recovering {
+		return nil
+	}
+	s.services.stop()
+	if err := agent.StopAll(s.dir.Path(home.Agent), stopTimeout); err != nil {
+		return err
+	}
+	s.log.Info("changed the server's address", "address", s.self.Address)
+	return s.update(func(next *home.State) { next.Moved = false })
+}

@@ -1,0 +1,10 @@
+//go:build !linux
+
+package server
+
+import "syscall"
+
+// childAttributes keep Ctrl-C from a child.
+func childAttributes() *syscall.SysProcAttr { return &syscall.SysProcAttr{Setpgid: true} }
+
+func exposeToOOMKiller(int) {}

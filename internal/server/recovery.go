@@ -1,0 +1,145 @@
+package server
+
+import (
+	"context"
+	"errors"
+	"reflect"
+	"slices"
+
+	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/redoubtdb/redoubt/internal/server/home"
+	"github.com/redoubtdb/redoubt/internal/server/peer"
+	"github.com/redoubtdb/redoubt/internal/server/roster"
+)
+
+// Loss is the state of etcd, as far as a recovery is concerned.
+type Loss struct {
+	Lost        bool     // no server that answers has a quorum
+	Certain     bool     // the quorum cannot return, because too many voters have lost their data
+	Recovering  bool     // a new etcd is waiting for FinishRecovery
+	Unreachable []string // the servers that do not answer
+}
+
+// lossOf assesses a survey for which etcd has not answered.
+func lossOf(s roster.Survey) Loss {
+	l := Loss{Lost: true}
+	l.Certain, l.Unreachable = s.QuorumIsGone()
+	for _, other := range s.Statuses {
+		// A report of a quorum may be seconds old, and the data is checked for each request.
+		if other.Quorum && (!l.Certain || !reflect.DeepEqual(other.View.Members, s.Members)) && other.View.Generation >= s.Generation {
+			return Loss{Recovering: other.View.Recovering, Unreachable: l.Unreachable}
+		}
+	}
+	return l
+}
+
+func assess(ctx context.Context, etcd *clientv3.Client, peers peer.Client, known roster.View) Loss {
+	v, err := readView(ctx, etcd)
+	if err == nil {
+		known = v
+	}
+	s, _ := peers.Survey(ctx, known)
+	return lossIn(s, err == nil)
+}
+
+// lossIn assesses any survey. quorum says that its view has just been read from etcd.
+func lossIn(s roster.Survey, quorum bool) Loss {
+	// A member keeps serving from deleted files until its supervisor notices.
+	if l := lossOf(s); !quorum || l.Certain {
+		return l
+	}
+	_, unreachable := s.QuorumIsGone()
+	return Loss{Recovering: s.Recovering, Unreachable: unreachable}
+}
+
+// EtcdLoss changes nothing.
+func (in *Installation) EtcdLoss(ctx context.Context) (l Loss) {
+	for range 2 { // one failure may be an election
+		if l = assess(ctx, in.etcd, in.peers, in.reload()); !l.Lost || l.Certain {
+			break
+		}
+	}
+	return l
+}
+
+// ResetEtcd replaces a lost etcd with an empty one, and waits until the running servers use it. Their control planes
+// stay stopped until FinishRecovery, and their nodes keep running. It needs force unless the loss is certain, and
+// leaves an etcd with a quorum alone, also one that only CheckAbandoned finds.
+func (in *Installation) ResetEtcd(ctx context.Context, force bool) error {
+	// One survey serves both checks. The supervisor repeats it, in case this one has met an election.
+	s, quorum := in.Survey(ctx)
+	l := lossIn(s, quorum)
+	if !l.Lost && !l.Recovering {
+		return nil
+	}
+	if err := in.checkAbandoned(ctx, func(context.Context) (roster.Survey, bool) { return s, quorum }); err != nil {
+		return err
+	}
+	if l.Lost {
+		if _, err := peer.ResetEtcd.Call(ctx, in.peers, in.State.Self, force); err != nil {
+			return err
+		}
+	}
+	return in.awaitAll(ctx)
+}
+
+// FinishRecovery starts the control planes, and waits until they answer. silent names the servers that were
+// unreachable when the recovery began.
+func (in *Installation) FinishRecovery(ctx context.Context, silent ...string) error {
+	_ = in.replaceLostNodes(ctx, silent) // otherwise the control plane does, after its grace period
+	if err := in.write(ctx, func(ctx context.Context) error { return roster.FinishRecovery(ctx, in.etcd) }); err != nil {
+		return err
+	}
+	return in.awaitAll(ctx)
+}
+
+// resetEtcd founds the next generation on this machine. The others find it through their surveys.
+func (s *supervisor) resetEtcd(ctx context.Context, force bool) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.stopped {
+		return errStopping
+	}
+	if !s.vetted.Load() {
+		return errors.New("the server is still starting: `redoubt server ls` shows what it is waiting for")
+	}
+	known := s.state().View
+	switch l := assess(ctx, s.etcd, s.peers, known); {
+	case !l.Lost:
+		return nil
+	case !l.Certain && !force:
+		return roster.Refusal("etcd has no quorum, but enough voters may still have their data: bring them back, or add --force if they are gone for good")
+	}
+	if err := s.compareCAs(ctx); err != nil {
+		return err
+	}
+	record, err := s.bucket.Latest(ctx)
+	switch {
+	case err != nil:
+		return err
+	case record == nil || record.Generation < known.Generation:
+		return roster.Refusef("%s has lost the record of this installation", s.bucket.URL(""))
+	case record.Generation > known.Generation && record.Founder.ID != s.self.ID && !force:
+		return roster.Refusef("server %s has already started a new etcd: continue the recovery there, or force it if that machine is gone for good", record.Founder.Name)
+	}
+	if record, err = s.bucket.Claim(ctx, *record, s.self); err != nil {
+		return err
+	}
+	s.log.Warn("replacing the lost etcd", "generation", record.Generation)
+	s.services.stop()
+	s.member.stop()
+	machines := slices.DeleteFunc(slices.Clone(known.Machines), func(m roster.Machine) bool { return m.ID != s.self.ID && m.RaftURL() == s.self.RaftURL() })
+	for i := range machines {
+		machines[i].Removing = false // a removal would stop nodes
+		machines[i].Moving, machines[i].Member = false, 0
+	}
+	founded, err := foundEtcd(context.WithoutCancel(ctx), s.dir, s.state(), record.Generation, machines, s.log)
+	if err == nil {
+		err = s.update(func(next *home.State) { *next = founded })
+	}
+	if err != nil {
+		return err
+	}
+	return errors.Join(s.pointTo(founded.View), s.tendMember(nil, new(roster.Status)))
+}

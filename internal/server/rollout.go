@@ -1,0 +1,46 @@
+package server
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+
+	"github.com/redoubtdb/redoubt/control/spec"
+	"github.com/redoubtdb/redoubt/control/wire"
+)
+
+// nextUpgrade returns the cluster to upgrade to a version now, in the order given. The error says why the remaining
+// clusters wait: the next one or an upgraded one is unhealthy, or one was rolled back. Both are nil if all are done.
+func nextUpgrade(clusters []wire.Resource[spec.Cluster], version string) (next *wire.Resource[spec.Cluster], stopped error) {
+	for _, c := range clusters {
+		status, outdated := statusOf(c), supersedes(version, c.Spec.EngineVersion)
+		switch {
+		case c.Deleting != nil:
+			continue
+		case outdated && (status.Upgrade.RolledBackFrom == version || status.EngineVersion == version):
+			return nil, fmt.Errorf("upgrades to %s have stopped, because cluster %s was rolled back", version, c.Spec.Name)
+		case c.Spec.UpgradePolicy == spec.UpgradePinned, status.ObservedVersion == 0: // a failed creation stops no others
+			continue
+		case outdated && next == nil:
+			next = &c
+		case c.Spec.EngineVersion != version:
+			continue
+		}
+		available := status.Status == spec.Available || status.Status == spec.Snapshotting
+		if !available || status.ObservedVersion != c.Version || len(status.PendingChanges) > 0 {
+			stopped = cmp.Or(stopped, fmt.Errorf("upgrades to %s wait until cluster %s is healthy and has no pending changes, or is pinned", version, c.Spec.Name))
+		}
+	}
+	switch {
+	case next == nil:
+		return nil, nil
+	case stopped != nil:
+		return nil, stopped
+	}
+	return next, nil
+}
+
+func statusOf(c wire.Resource[spec.Cluster]) (status spec.ClusterStatus) {
+	_ = json.Unmarshal(c.Status, &status) // a new cluster has none
+	return status
+}

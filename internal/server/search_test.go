@@ -1,0 +1,32 @@
+package server
+
+import (
+	"slices"
+	"testing"
+
+	"github.com/redoubtdb/redoubt/internal/server/founding"
+	"github.com/redoubtdb/redoubt/internal/server/roster"
+)
+
+func TestNewerViewKeepsTheAddressesThatAnswered(t *testing.T) {
+	s, beat := answering("a b"), voters(1, "a b c")
+	s.View, beat.Revision = voters(1, "a b"), 9
+	for _, m := range s.Machines {
+		m.EtcdPort += 100
+		s.View = s.Relocated(m)
+	}
+	got := newestView(s.Machines[0], s, founding.Heartbeats{1: {View: beat}}).Endpoints()
+	if want := append(s.Endpoints(), beat.Machines[2].ClientURL()); !slices.Equal(got, want) {
+		t.Errorf("got %v, want %v", got, want)
+	}
+}
+
+func TestOnlyCheckedDataIsAWitness(t *testing.T) {
+	s := answering("worker")
+	if s.Statuses["copy"] = (roster.Status{HasData: true, Unvetted: true}); hasWitness(s) {
+		t.Error("an unchecked copy or a worker is a witness")
+	}
+	if s.Statuses["running"] = (roster.Status{HasData: true}); !hasWitness(s) {
+		t.Error("a running voter is no witness")
+	}
+}

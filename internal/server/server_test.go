@@ -1,0 +1,200 @@
+package server
+
+import (
+	"bytes"
+	"errors"
+	"io"
+	"log/slog"
+	"net/http"
+	"net/netip"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/redoubtdb/redoubt/internal/crypto/tlsfiles"
+	"github.com/redoubtdb/redoubt/internal/server/founding"
+	"github.com/redoubtdb/redoubt/internal/server/home"
+	"github.com/redoubtdb/redoubt/internal/server/member"
+	"github.com/redoubtdb/redoubt/internal/server/peer"
+	"github.com/redoubtdb/redoubt/internal/server/roster"
+	"github.com/redoubtdb/redoubt/internal/test/clocktest"
+	"github.com/redoubtdb/redoubt/internal/test/stores"
+	"github.com/redoubtdb/redoubt/internal/test/testenv"
+	"github.com/redoubtdb/redoubt/s3segments"
+)
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+// newHome returns the directory of a machine whose certificates were issued at the given time.
+func newHome(t *testing.T, issued time.Time) (home.Dir, home.State, home.Authorities) {
+	dir := home.Dir(t.TempDir())
+	lock, err := dir.Lock()
+	must(t, err)
+	t.Cleanup(func() { lock.Close() })
+	self := roster.Machine{ID: "one", Name: "a", AZ: "a", Address: "127.0.0.1", EtcdPort: testenv.FreePorts(t, 3)}
+	state := home.State{Self: self, View: roster.View{Generation: 1, Machines: []roster.Machine{self}}, Shared: home.Shared{Store: "s3://bucket/prod"}}
+	cas, err := home.NewAuthorities(issued.AddDate(-2, 0, 0))
+	must(t, err)
+	_, err = dir.Renew(state, cas, clocktest.New(time.Until(issued)).Ask(0), false)
+	must(t, errors.Join(err, dir.WriteAuthorities(cas, home.Authorities{}), dir.SaveSecrets(home.Secrets{Authorities: cas}), dir.Save(state)))
+	return dir, state, cas
+}
+
+var quiet = slog.New(slog.DiscardHandler)
+
+func TestRestartKeepsTheIdentity(t *testing.T) {
+	dir, state, _ := newHome(t, time.Now())
+	for _, r := range []Request{
+		{Self: roster.Machine{Name: "b"}},
+		{Self: roster.Machine{Address: "192.0.2.1"}},
+		{Init: true, Shared: home.Shared{Store: "s3://bucket/other"}},
+		{Join: state.Self.ServerAddr(), Token: roster.Token{CA: "another"}},
+	} {
+		if err := Setup(t.Context(), dir, r, quiet); !roster.IsRefusal(err) {
+			t.Errorf("%+v: got %v", r, err)
+		}
+	}
+	must(t, Setup(t.Context(), dir, Request{Settings: home.Settings{Memory: 1 << 30}}, quiet))
+	must(t, Setup(t.Context(), dir, Request{Init: true, Shared: state.Shared}, quiet))
+	if got, err := dir.Load(); err != nil || got.Self != state.Self || got.Settings.Memory != 1<<30 {
+		t.Errorf("got %+v, %v", got, err)
+	}
+}
+
+func TestOnlyListedServersAreAnswered(t *testing.T) {
+	dir, state, cas := newHome(t, time.Now())
+	s := &supervisor{dir: dir, self: state.Self, secrets: home.Secrets{Authorities: cas}, log: quiet}
+	s.saved.Store(&state)
+	s.status.Store(&roster.Status{})
+	var err error
+	s.clock, err = member.OpenClock(dir)
+	must(t, err)
+	s.etcd, err = member.Dial(dir, state.Self.ClientURL())
+	must(t, err)
+	s.etcd.Close() // every read fails
+	stop, err := s.listen()
+	must(t, err)
+	defer stop()
+	ask := func(to roster.Machine) error {
+		c := peer.NewClient(dir)
+		defer c.Close()
+		_, err := peer.Status.Call(t.Context(), c, to, peer.None{})
+		return err
+	}
+	must(t, ask(state.Self))
+	if err := ask(overlay(state.Self, roster.Machine{ID: "earlier"})); err == nil {
+		t.Error("it answers for an earlier machine at its address")
+	}
+	anonymous := &http.Client{Transport: &http.Transport{DialTLSContext: tlsfiles.Client{CAFile: dir.Path(home.PeerCA)}.Dial, DisableKeepAlives: true}}
+	r, err := anonymous.Post("https://"+state.Self.ServerAddr()+string(peer.Status), "", strings.NewReader("{}"))
+	must(t, err)
+	defer r.Body.Close()
+	if body, _ := io.ReadAll(r.Body); !bytes.Contains(body, []byte("certificate is required")) {
+		t.Errorf("without a certificate: %s", body)
+	}
+	// The saved roster alone must not make a machine delete its data.
+	s.saved.Store(&home.State{View: roster.View{Generation: 1}})
+	if err := ask(state.Self); err == nil || errors.As(err, new(*peer.NotListedError)) {
+		t.Errorf("an unknown machine, without etcd: %v", err)
+	}
+}
+
+func TestCheckFounding(t *testing.T) {
+	own, other := &founding.Record{Founder: roster.Machine{ID: "me"}}, &founding.Record{Founder: roster.Machine{ID: "other"}}
+	for _, c := range []struct {
+		latest                   *founding.Record
+		rebuild, resume, refused bool
+	}{
+		{}, {rebuild: true, refused: true},
+		{latest: own, resume: true}, {latest: own, rebuild: true, resume: true},
+		{latest: other, refused: true}, {latest: other, rebuild: true},
+	} {
+		if resume, err := checkFounding(c.latest, "me", "s3://bucket", c.rebuild); resume != c.resume || roster.IsRefusal(err) != c.refused {
+			t.Errorf("%+v: got %v, %v", c, resume, err)
+		}
+	}
+}
+
+func TestOneMachineClaimsAGeneration(t *testing.T) {
+	s3 := stores.StartVersityGW(t)
+	bucket, err := founding.Open(t.Context(), s3segments.Config{URL: s3.URL("prod"), Endpoint: s3.Endpoint, Region: s3.Region, PathStyle: true, AccessKey: s3.AccessKey, SecretKey: s3.SecretKey})
+	must(t, err)
+	defer bucket.Close()
+	_, err = bucket.Claim(t.Context(), founding.Record{}, roster.Machine{Name: "a"})
+	must(t, err)
+	if _, err := bucket.Claim(t.Context(), founding.Record{}, roster.Machine{Name: "b"}); !roster.IsRefusal(err) {
+		t.Errorf("the second claim: %v", err)
+	}
+	if r, err := bucket.Latest(t.Context()); err != nil || r.Founder.Name != "a" {
+		t.Errorf("got %+v, %v", r, err)
+	}
+}
+
+func TestChooseAddress(t *testing.T) {
+	for text, want := range map[string]string{
+		"127.0.0.1 fe80::1 10.0.0.1 192.0.2.1 2001:db8::1": "10.0.0.1",
+		"192.0.2.1 2001:db8::1":                            "192.0.2.1",
+		"::1 2001:db8::1":                                  "2001:db8::1",
+		"10.0.0.1 172.17.0.1":                              "",
+		"127.0.0.1":                                        "",
+	} {
+		var all []netip.Addr
+		for a := range strings.FieldsSeq(text) {
+			all = append(all, netip.MustParseAddr(a))
+		}
+		if got, err := chooseAddress(all); got != want || (err != nil) != (want == "") {
+			t.Errorf("%s: got %q, %v", text, got, err)
+		}
+	}
+}
+
+func TestEnginesOfferTheVersionsInUse(t *testing.T) {
+	e := engines{t.TempDir(), "v1.3.0"}
+	for _, version := range []string{"v0.9.0", "v1.0.0", "v1.2.0", "v1.3.0"} {
+		must(t, os.WriteFile(filepath.Join(e.dir, version), []byte(version), 0o700))
+	}
+	must(t, e.offer([]string{"", "v1.1.0", "v1.2.0", "v1.4.0"}, []string{"v0.8.0", "v0.9.0"}))
+	for version, want := range map[string]string{"v0.8.0": "", "v0.9.0": "v0.9.0", "v1.0.0": "", "v1.1.0": "v1.3.0", "v1.2.0": "v1.2.0", "v1.3.0": "v1.3.0", "v1.4.0": ""} {
+		if got, _ := os.ReadFile(filepath.Join(e.dir, version)); string(got) != want {
+			t.Errorf("%s runs %q, want %q", version, got, want)
+		}
+	}
+}
+
+func TestWhenToDefragment(t *testing.T) {
+	for h, want := range map[member.Health]bool{
+		{Quota: 100, Size: 40, InUse: 1}:  false,
+		{Quota: 100, Size: 60, InUse: 1}:  true,
+		{Quota: 100, Size: 60, InUse: 30}: false,
+	} {
+		if h.Fragmented() != want {
+			t.Errorf("%+v: want %v", h, want)
+		}
+	}
+}
+
+func TestOwnCredentialsWin(t *testing.T) {
+	saved := map[string]string{"AWS_ACCESS_KEY_ID": "saved", "AWS_SECRET_ACCESS_KEY": "saved"}
+	for _, c := range []struct{ set, used, kept string }{
+		{"", "saved", "saved"},
+		{"AWS_ACCESS_KEY_ID", "own", "own"},
+		{"AWS_SHARED_CREDENTIALS_FILE", "", ""},
+		{"AWS_ACCESS_KEY_ID AWS_SESSION_TOKEN", "own", "saved"},
+	} {
+		for _, name := range []string{"AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY", "AWS_SESSION_TOKEN", "AWS_SHARED_CREDENTIALS_FILE", "AWS_PROFILE"} {
+			if t.Setenv(name, ""); strings.Contains(c.set, name) {
+				t.Setenv(name, "own")
+			}
+		}
+		if kept := (home.Shared{}).UseEnv(saved); kept["AWS_ACCESS_KEY_ID"] != c.kept || os.Getenv("AWS_ACCESS_KEY_ID") != c.used {
+			t.Errorf("%+v: uses %q, keeps %v", c, os.Getenv("AWS_ACCESS_KEY_ID"), kept)
+		}
+	}
+}

@@ -1,0 +1,347 @@
+package server
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"reflect"
+	"sync"
+	"sync/atomic"
+	"syscall"
+	"time"
+
+	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/redoubtdb/redoubt/control/agent"
+	"github.com/redoubtdb/redoubt/control/store"
+	"github.com/redoubtdb/redoubt/control/wire"
+	"github.com/redoubtdb/redoubt/internal/base/backoff"
+	"github.com/redoubtdb/redoubt/internal/base/wallclock"
+	"github.com/redoubtdb/redoubt/internal/cadence"
+	"github.com/redoubtdb/redoubt/internal/crypto/pki"
+	"github.com/redoubtdb/redoubt/internal/etcd/etcdwatch"
+	"github.com/redoubtdb/redoubt/internal/health/probe"
+	"github.com/redoubtdb/redoubt/internal/server/founding"
+	"github.com/redoubtdb/redoubt/internal/server/home"
+	"github.com/redoubtdb/redoubt/internal/server/member"
+	"github.com/redoubtdb/redoubt/internal/server/peer"
+	"github.com/redoubtdb/redoubt/internal/server/rolemove"
+	"github.com/redoubtdb/redoubt/internal/server/roster"
+	"github.com/redoubtdb/redoubt/internal/telemetry/audit"
+	"github.com/redoubtdb/redoubt/node"
+	"github.com/redoubtdb/redoubt/s3segments"
+)
+
+const (
+	// A supervisor checks its machine every tick, and more often while that is not ready.
+	tick     = time.Second
+	fastTick = 300 * time.Millisecond
+	// etcdTimeout bounds one request to etcd, and changeTimeout a change that takes several, or a request to the bucket.
+	etcdTimeout   = 3 * time.Second
+	changeTimeout = 15 * time.Second
+
+	etcdProcess    = "etcd"
+	controlProcess = "control"
+
+	stoppingProblem = "stopping" // the problem of a machine that shuts down
+
+	noBucketAdvice = "cannot read the bucket (the service takes credentials from /etc/redoubt/env, and any proxy too)"
+)
+
+var (
+	// ErrRestart is returned by Run for `redoubt server restart`. The caller executes the installed program.
+	ErrRestart = errors.New("restart requested")
+	// ErrRemoved is returned by Run once the machine has been removed.
+	ErrRemoved = roster.Refusal("this server was removed from its installation, and has deleted its data and keys; `redoubt server --join` adds it again")
+
+	errStarting = errors.New("starting")
+)
+
+// Config is what Run needs.
+type Config struct {
+	Dir                 home.Dir
+	Program             string   // the file of this program
+	Args                []string // its command line, which a restart repeats
+	StopNodes           bool     // when Run ends, unless for a restart
+	LogLevel, LogFormat string
+	Output              io.Writer // for the children's logs; safe for concurrent use
+	Logger              *slog.Logger
+	Report              func(problem error) // is told whether the machine is ready, after each check
+	ReportHealth        func(wire.Health)   // is told the health of the installation, every few seconds
+	ProbeMetrics        *probe.Metrics
+	Audit               *audit.Log
+	MirrorStore         func(name string) (s3segments.Config, error) // as the control plane knows it
+	PeerStores          []string                                     // those in the control plane's file, as NAME=LOCATION
+	TryOptions          func(context.Context, home.State, peer.OptionsTrial) error
+	Own                 OwnSettings
+	OwnEnv              []string // the environment before Setup added the saved credentials
+}
+
+// supervisor keeps one machine in the state that the roster asks for.
+type supervisor struct {
+	cfg     Config
+	dir     home.Dir
+	self    roster.Machine
+	log     *slog.Logger
+	etcd    *clientv3.Client
+	local   member.Local
+	peers   peer.Client
+	bucket  founding.Bucket
+	hints   *hintCache
+	clock   *member.Clock
+	engines engines
+	started time.Time
+	exit    context.CancelCauseFunc
+
+	witnesses witnesses
+
+	resources *store.Store          // of tendEngines
+	rollout   atomic.Pointer[error] // its last result of upgradeNext
+
+	status atomic.Pointer[roster.Status]
+	saved  atomic.Pointer[home.State]
+	newer  atomic.Pointer[roster.View] // a later generation, seen while this one still has a quorum
+
+	checked  atomic.Pointer[lastCheck]
+	vetted   atomic.Bool // see vet
+	meter    meter
+	moves    moveHistory
+	revision revisionState
+
+	complaints chan []rolemove.Shard  // for reviewSuspects
+	withdrawn  atomic.Pointer[string] // see bucketRoute
+
+	mu       sync.Mutex // held during a check; guards what follows, and saving the state
+	secrets  home.Secrets
+	member   *process
+	services services
+	expiry   time.Time         // of the certificates
+	renewed  time.Time         // when they were last checked
+	verdict  wallclock.Verdict // on the clock at that time
+	left     bool
+	stopped  bool
+}
+
+// Run supervises a machine that is set up, until ctx ends. The caller holds the directory's lock.
+func Run(ctx context.Context, cfg Config) (err error) {
+	state, err := cfg.Dir.Load()
+	if err != nil {
+		return err
+	}
+	s := &supervisor{cfg: cfg, dir: cfg.Dir, self: state.Self, log: cfg.Logger, started: time.Now().UTC(), peers: peer.NewClient(cfg.Dir)}
+	defer s.peers.Close()
+	s.complaints = make(chan []rolemove.Shard, maxComplaints)
+	s.saved.Store(&state)
+	s.dir.ReserveSpace(state.Settings)
+	if s.secrets, err = s.dir.Secrets(); err != nil {
+		return err
+	}
+	if err := s.startRevision(); err != nil {
+		return err
+	}
+	if s.engines, err = installEngine(s.dir, cfg.Program, node.Version()); err != nil {
+		return err
+	}
+	if s.bucket, err = founding.Open(ctx, s.dir.StoreConfig(state.Shared)); err != nil {
+		return err
+	}
+	defer s.bucket.Close()
+	s.witnesses = witnesses{wallclock.New(nil, stepPatience), s.state, s.peers, bucketWitness{s.bucket, s.dir, state.Shared}, &s.meter.bucketClock}
+	if s.clock, err = member.OpenClock(s.dir); err != nil {
+		return err
+	}
+	s.hints = &hintCache{bucket: s.bucket, clock: s.clock}
+	if s.etcd, err = member.Dial(s.dir, state.View.Endpoints()...); err != nil {
+		return err
+	}
+	defer s.etcd.Close()
+	if s.local.Client, err = member.Dial(s.dir, s.self.ClientURL()); err != nil {
+		return err
+	}
+	defer s.local.Close()
+	child := func(name string) *process {
+		return &process{name: name, program: s.engines.own(), dir: s.dir, output: cfg.Output, log: s.log}
+	}
+	s.member, s.services = child(etcdProcess), services{cfg: cfg, etcd: s.etcd, agent: child("agent"), control: child(controlProcess)}
+	return s.run(ctx)
+}
+
+func (s *supervisor) run(ctx context.Context) error {
+	ctx, s.exit = context.WithCancelCause(ctx)
+	defer s.exit(nil)
+	defer s.member.stop()
+	if err := s.renewAtStart(ctx); err != nil {
+		return err
+	}
+	s.publish(roster.Status{}, errStarting)
+	stopListening, err := s.listen()
+	if errors.Is(err, syscall.EADDRNOTAVAIL) {
+		return fmt.Errorf("%w. %s", err, moveAdvice)
+	} else if err != nil {
+		return err
+	}
+	defer stopListening()
+	var background sync.WaitGroup
+	c := s.coordinator()
+	background.Go(func() { s.repeat(ctx, tick/2, "cannot change etcd's members yet", c.memberChanger(s.survey)) })
+	background.Go(func() { s.repeat(ctx, 2*tick, "cannot reclaim space in etcd", c.spaceReclaimer()) })
+	background.Go(func() {
+		s.repeat(ctx, tick, "cannot write the heartbeat to the bucket", c.heartbeat(s.meter.noteHeartbeat))
+	})
+	background.Go(func() { s.repeat(ctx, 2*tick, "cannot record the age of etcd's data", s.exchangeClocks) })
+	background.Go(func() { s.repeat(ctx, recordsEvery, "cannot check the installation's record", s.keepRecords) })
+	background.Go(func() { s.hints.run(ctx, s.state(), func() bool { return s.status.Load().Quorum }) })
+	background.Go(func() { s.repeat(ctx, 3*tick, "cannot update the clusters' engines", s.tendEngines) })
+	background.Go(func() { c.watchLeadership(ctx, func() roster.View { return s.state().View }, &s.moves) })
+	background.Go(func() { s.reportSuspects(ctx) })
+	background.Go(func() { s.reviewSuspects(ctx) })
+	background.Go(func() { s.bucketRoute().watch(ctx) })
+	background.Go(func() { s.monitor(ctx) })
+	background.Go(func() { s.witnesses.watch(ctx, s.log) })
+	background.Go(func() { s.finishRestart(ctx) })
+	background.Go(func() { s.followRevisions(ctx) })
+	s.services.tokens = etcdwatch.NewFlag(ctx, s.etcd, tokensPrefix)
+	defer s.services.tokens.Close()
+	for pause := fastTick; backoff.Sleep(ctx, pause) == nil; {
+		var status roster.Status
+		s.mu.Lock()
+		problem := s.check(ctx, &status)
+		if ctx.Err() == nil {
+			s.publish(status, problem)
+		}
+		s.mu.Unlock()
+		if pause = cadence.Until(tick); problem != nil {
+			pause = fastTick
+		}
+	}
+	background.Wait()
+	return s.shutDown(context.WithoutCancel(ctx), context.Cause(ctx))
+}
+
+// repeat runs a task while etcd has a quorum, and logs each new error.
+func (s *supervisor) repeat(ctx context.Context, every time.Duration, failure string, task func(context.Context) error) {
+	for logged := (loggedErrors{}); cadence.Sleep(ctx, every) == nil; {
+		if !s.status.Load().Quorum {
+			continue
+		}
+		if err := task(ctx); err == nil {
+			clear(logged)
+		} else if ctx.Err() == nil && logged.add(err, time.Now()) {
+			s.log.Warn(failure, "err", err)
+		}
+	}
+}
+
+func (s *supervisor) state() home.State { return *s.saved.Load() }
+
+func (s *supervisor) coordinator() coordinator {
+	events := store.Attach(s.etcd, store.Options{}).Events
+	return coordinator{self: s.self, local: s.local, peers: s.peers, hints: s.hints, events: events, log: s.log, newer: &s.newer, fitness: s.fitness, checked: &s.checked}
+}
+
+// update changes the state, on disk first.
+func (s *supervisor) update(change func(*home.State)) error {
+	next := s.state()
+	if change(&next); reflect.DeepEqual(next, s.state()) {
+		return nil
+	}
+	if err := s.dir.Save(next); err != nil {
+		return err
+	}
+	s.saved.Store(&next)
+	return nil
+}
+
+func (s *supervisor) publish(status roster.Status, problem error) {
+	status.Version, status.Started, status.Certificates, status.View, status.Left = node.Version(), s.started, s.expiry, s.state().View, s.left
+	if status.Problem = ""; problem != nil {
+		status.Problem = problem.Error()
+	}
+	status.Rollout, status.Settings = "", s.describeRevision()
+	if stopped := s.rollout.Load(); stopped != nil && *stopped != nil {
+		status.Rollout = (*stopped).Error()
+	}
+	s.meter.readiness.note(status, time.Now())
+	if was := s.status.Swap(&status); was == nil || causeOf(was.Problem) != causeOf(status.Problem) {
+		s.log.Info("server status", "server", s.self.Name, "status", cmp.Or(status.Problem, "ready"))
+	}
+	s.cfg.Report(problem)
+}
+
+// renewAtStart waits for a vote on the clock only if the certificates look invalid.
+func (s *supervisor) renewAtStart(ctx context.Context) error {
+	if err := s.renew(false); err != nil {
+		return err
+	}
+	if left := time.Until(s.expiry); left <= 0 || left > pki.Life {
+		s.witnesses.vote(ctx)
+	}
+	return s.renew(false)
+}
+
+// renew renews the certificates that are due, or all.
+func (s *supervisor) renew(all bool) error {
+	now := time.Now().Round(0) // the wall clock, so that a suspension counts
+	verdict := s.witnesses.clock.Verdict()
+	if !all && verdict == s.verdict && now.Sub(s.renewed).Abs() < time.Minute {
+		return nil
+	}
+	expiry, err := s.dir.Renew(s.state(), s.secrets.Authorities, s.witnesses.clock, all)
+	if err != nil {
+		return fmt.Errorf("cannot renew certificates: %w", err)
+	}
+	s.expiry, s.renewed, s.verdict = expiry, now, verdict
+	return nil
+}
+
+// check brings the machine one step closer to the roster. It returns why the machine is not ready.
+func (s *supervisor) check(ctx context.Context, status *roster.Status) error {
+	files := cmp.Or(s.renew(false), home.PlaceKey(s.state().Shared.Key, s.secrets.MasterKey), s.revision.credentials.Update(s.secrets))
+	if !s.vetted.Load() {
+		if err := s.vet(ctx); err != nil {
+			return cmp.Or(files, err)
+		}
+	}
+	current, noView := s.refresh(ctx)
+	if ctx.Err() != nil {
+		return ctx.Err()
+	}
+	status.Quorum = current != nil
+	etcd := cmp.Or(s.tendMember(current, status), noView)
+	if current == nil {
+		return cmp.Or(files, etcd)
+	}
+	etcd = cmp.Or(etcd, s.checkMember(ctx, *current, status))
+	if self, _ := current.ByID(s.self.ID); self.Removing {
+		return cmp.Or(s.leave(ctx), errors.New("being removed"))
+	}
+	return cmp.Or(files, etcd, s.finishMove(), s.replaceRelay(), s.services.tend(ctx, s.state()), s.checkStore(ctx), s.dir.MarkOriginal())
+}
+
+// replaceRelay stops a relay that belongs to an earlier version or etcd. The agent starts a new one.
+func (s *supervisor) replaceRelay() error {
+	want := fmt.Sprint(node.Version(), " ", s.state().View.Generation)
+	if s.state().Relay == want {
+		return nil
+	}
+	s.services.stop()
+	if err := agent.StopRelay(s.dir.Path(home.Agent), stopTimeout); err != nil {
+		return err
+	}
+	return s.update(func(next *home.State) { next.Relay = want })
+}
+
+func (s *supervisor) checkStore(ctx context.Context) error {
+	if s.state().StoreChecked {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, changeTimeout)
+	defer cancel()
+	if _, err := s.bucket.Latest(ctx); err != nil {
+		return fmt.Errorf("%s: %w", noBucketAdvice, err)
+	}
+	return s.update(func(next *home.State) { next.StoreChecked = true })
+}

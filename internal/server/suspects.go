@@ -1,0 +1,134 @@
+package server
+
+import (
+	"context"
+	"maps"
+	"sync"
+	"time"
+
+	"github.com/redoubtdb/redoubt/control/fleet"
+	"github.com/redoubtdb/redoubt/control/wire"
+	"github.com/redoubtdb/redoubt/etcdfence"
+	"github.com/redoubtdb/redoubt/internal/cadence"
+	"github.com/redoubtdb/redoubt/internal/server/peer"
+	"github.com/redoubtdb/redoubt/internal/server/rolemove"
+	"github.com/redoubtdb/redoubt/internal/server/roster"
+)
+
+// A machine that suspects a primary tells all machines, and those with a replica of that shard review it. So the
+// decision needs nothing from the primary's machine, and a healthy installation sends no request for it.
+
+const (
+	// suspectAfter is how long a probe must have been unable to connect.
+	suspectAfter = time.Second
+	// complainEvery is the pause before a machine repeats a suspicion.
+	complainEvery = 5 * time.Second
+	// maxComplaints is how many may wait. Further ones are dropped, and come again.
+	maxComplaints = 64
+)
+
+// reportSuspects complains of the primaries that this machine's prober suspects, until ctx ends.
+func (s *supervisor) reportSuspects(ctx context.Context) {
+	for told := map[rolemove.Shard]time.Time{}; cadence.Sleep(ctx, tick/2) == nil; {
+		maps.DeleteFunc(told, func(_ rolemove.Shard, at time.Time) bool { return time.Since(at) >= complainEvery })
+		var suspects []rolemove.Shard
+		for cluster, numbers := range s.meter.prober.Suspects(suspectAfter) {
+			for _, n := range numbers {
+				if shard := (rolemove.Shard{Cluster: cluster, Number: n}); told[shard].IsZero() {
+					suspects, told[shard] = append(suspects, shard), time.Now()
+				}
+			}
+		}
+		s.complain(ctx, suspects)
+	}
+}
+
+// complainOfOwnShards is for a fault of this machine. The reviewers find out which of its nodes are primaries.
+func (s *supervisor) complainOfOwnShards(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, etcdTimeout)
+	defer cancel()
+	nodes, _ := fleet.Open(s.etcd, fleet.Options{}).Assignments(ctx, s.self.Name) // no failover is possible without etcd
+	var suspects []rolemove.Shard
+	for _, n := range nodes {
+		suspects = append(suspects, rolemove.Shard{Cluster: n.Cluster, Number: n.Shard})
+	}
+	s.complain(ctx, suspects)
+}
+
+func (s *supervisor) complain(ctx context.Context, suspects []rolemove.Shard) {
+	if len(suspects) == 0 || s.fitness().MovesOff {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, tick)
+	defer cancel()
+	var all sync.WaitGroup
+	for _, m := range s.stayingMachines() {
+		all.Go(func() { _, _ = peer.Suspect.Call(ctx, s.peers, m, suspects) }) // it is repeated while the fault lasts
+	}
+	all.Wait()
+}
+
+// hearComplaint handles peer.Suspect.
+func (s *supervisor) hearComplaint(_ context.Context, suspects []rolemove.Shard) (peer.None, error) {
+	select {
+	case s.complaints <- suspects:
+	default:
+	}
+	return peer.None{}, nil
+}
+
+// reviewSuspects runs at most one review of each shard at a time, until ctx ends.
+func (s *supervisor) reviewSuspects(ctx context.Context) {
+	var reviews sync.WaitGroup
+	defer reviews.Wait()
+	var running sync.Map // by shard
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case suspects := <-s.complaints:
+			machineOf := sync.OnceValue(func() map[string]string { return s.machinesOfNodes(ctx) })
+			for _, shard := range suspects {
+				if _, busy := running.LoadOrStore(shard, nil); busy {
+					continue
+				}
+				reviews.Go(func() {
+					defer running.Delete(shard)
+					if err := s.reviewOf(shard, machineOf()).run(ctx); err != nil {
+						s.log.Debug("cannot review a primary", "shard", shard.String(), "err", err) // health reports etcd's faults
+					}
+				})
+			}
+		}
+	}
+}
+
+// machinesOfNodes returns the machine of each node that is meant to run. It is empty if etcd does not answer.
+func (s *supervisor) machinesOfNodes(ctx context.Context) map[string]string {
+	ctx, cancel := context.WithTimeout(ctx, etcdTimeout)
+	defer cancel()
+	all, _ := fleet.Open(s.etcd, fleet.Options{}).Overview(ctx)
+	machines := map[string]string{}
+	for host, assigned := range all.Assigned {
+		for node, a := range assigned {
+			if a.Goal == fleet.Run {
+				machines[node] = host
+			}
+		}
+	}
+	return machines
+}
+
+func (s *supervisor) reviewOf(shard rolemove.Shard, machineOf map[string]string) primaryReview {
+	return primaryReview{
+		self: s.self.Name, shard: shard, fence: etcdfence.Open(s.etcd, shard.Cluster, shard.Number, etcdfence.Options{}),
+		machineOf: machineOf, history: &s.moves, log: s.log, trial: s.tryEverywhere,
+		held: func(ctx context.Context) bool {
+			locked, err := roster.Locked(ctx, s.etcd)
+			return locked || err != nil || s.state().View.Recovering
+		},
+		announce: func(ctx context.Context, from, message string) {
+			s.coordinator().announce(ctx, roster.Machine{Name: from}, wire.Warning, "PrimaryMoved", message)
+		},
+	}
+}

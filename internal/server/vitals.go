@@ -1,0 +1,211 @@
+package server
+
+import (
+	"context"
+	"errors"
+	"io/fs"
+	"os"
+	"slices"
+	"sync"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/redoubtdb/redoubt/control/wire"
+	"github.com/redoubtdb/redoubt/internal/base/backoff"
+	"github.com/redoubtdb/redoubt/internal/base/diskspace"
+	"github.com/redoubtdb/redoubt/internal/cadence"
+	"github.com/redoubtdb/redoubt/internal/health"
+	"github.com/redoubtdb/redoubt/internal/health/probe"
+	"github.com/redoubtdb/redoubt/internal/server/home"
+	"github.com/redoubtdb/redoubt/internal/server/member"
+	"github.com/redoubtdb/redoubt/internal/server/peer"
+	"github.com/redoubtdb/redoubt/internal/server/rolemove"
+	"github.com/redoubtdb/redoubt/internal/telemetry/certexpiry"
+	"github.com/redoubtdb/redoubt/internal/telemetry/insight"
+)
+
+const (
+	measureEvery = 3 * time.Second
+	// bucketEvery is the pause after a successful read of the bucket.
+	bucketEvery = 20 * time.Second
+	// scanEvery is the pause between two searches for snapshot processes, while there are none.
+	scanEvery = 10 * time.Second
+)
+
+// meter measures a machine in the background, so that a disk or bucket that hangs delays no answer.
+type meter struct {
+	prober    probe.Prober
+	readiness readinessMeter
+
+	mu       sync.Mutex
+	last     health.Vitals
+	measured time.Time
+	synced   time.Time // of the latest of last.Syncs
+	slow     time.Time // when those last showed a slow disk
+	refused  time.Time // since when heartbeats have failed
+	reading  time.Time // since when a read of the bucket has been in progress, or zero
+
+	bucketClock bucketClock
+}
+
+// handle adds the routes of health checks. complete adds what is not measured here.
+func (m *meter) handle(server *peer.Server, dir home.Dir, complete func(*health.Vitals)) {
+	peer.Vitals.Handle(server, func(context.Context, peer.None) (*health.Vitals, error) {
+		m.mu.Lock()
+		defer m.mu.Unlock()
+		if m.measured.IsZero() {
+			return nil, nil
+		}
+		m.last.Age = time.Since(m.measured)
+		m.last.Time, m.last.BucketClock = time.Now(), m.bucketClock.offset()
+		m.last.Probes, m.last.Readiness = m.prober.Report(), m.readiness.report(time.Now())
+		complete(&m.last)
+		return new(m.last), nil
+	})
+	peer.EtcdMetrics.Handle(server, func(ctx context.Context, _ peer.None) (peer.Metrics, error) {
+		page, err := member.MetricsPage(ctx, dir)
+		return peer.Metrics{Page: page, Time: time.Now()}, err
+	})
+}
+
+// watchMachine measures until ctx ends. serving reports whether the machine has a working etcd member.
+func (m *meter) watchMachine(ctx context.Context, dir home.Dir, memberHealth func(context.Context) (member.Health, error), serving func() bool) {
+	for ; ctx.Err() == nil; _ = cadence.Sleep(ctx, measureEvery) {
+		var etcd member.Health
+		if serving() {
+			etcd, _ = memberHealth(ctx) // the machine's status reports a failure
+		}
+		disks, spare, expiry := measureDisks(dir), diskspace.Spare(dir.Path(home.Temp)), caExpiry(dir)
+		m.mu.Lock()
+		m.last.EtcdInUse, m.last.EtcdQuota, m.last.EtcdFull = etcd.InUse, etcd.Quota, etcd.Full
+		m.last.Disks, m.last.NoTempSpace, m.last.CAExpiry, m.measured = disks, spare <= 0, expiry, time.Now()
+		m.mu.Unlock()
+	}
+}
+
+// watchChildren follows the etcd member's disk and the snapshot processes until ctx ends. It makes no request to etcd,
+// which a slow disk would delay.
+func (m *meter) watchChildren(ctx context.Context, dir home.Dir) {
+	var disk syncMeter
+	var tail syncTail
+	var running []health.SnapshotProcess
+	snapshots := snapshotWatch{proc: os.DirFS("/proc")}
+	for scanned := (time.Time{}); ctx.Err() == nil; _ = cadence.Sleep(ctx, measureEvery) {
+		page, err := member.VitalsPage(ctx, dir)
+		frozen := 0
+		// A full backlog gives EAGAIN. The machine's status reports a member that does not run at all.
+		if errors.Is(err, context.DeadlineExceeded) || errors.Is(err, unix.EAGAIN) {
+			frozen = childPID(dir, etcdProcess)
+		}
+		if len(running) > 0 || time.Since(scanned) >= scanEvery {
+			scanned = time.Now()
+			running = snapshots.observe(childPID(dir, controlProcess), scanned)
+		}
+		m.mu.Lock()
+		m.last.Syncs, m.last.EtcdHasLeader, m.last.Snapshots = disk.observe(page), metricValue(page, member.HasLeader) == 1, running
+		m.synced = disk.measured
+		if (rolemove.Report{Syncs: m.last.Syncs}).SlowDisk() {
+			m.slow = disk.measured
+		}
+		m.last.FrozenEtcd, m.last.SlowSyncsFor = frozen, tail.observe(page, time.Now())
+		m.mu.Unlock()
+	}
+}
+
+// fitness returns the measurements that automatic moves depend on.
+func (m *meter) fitness() rolemove.Report {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return rolemove.Report{EtcdHasLeader: m.last.EtcdHasLeader, Syncs: m.last.Syncs, SyncsAge: time.Since(m.synced)}
+}
+
+// diskWasSlow returns roster.Status.DiskWasSlow.
+func (m *meter) diskWasSlow() bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return time.Since(m.slow) < rolemove.Memory
+}
+
+// noteHeartbeat takes the result of writing a heartbeat.
+func (m *meter) noteHeartbeat(err error) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if err == nil {
+		m.last.HeartbeatError, m.last.HeartbeatFailingFor = "", 0
+		return
+	}
+	if m.last.HeartbeatError == "" {
+		m.refused = time.Now()
+	}
+	m.last.HeartbeatError, m.last.HeartbeatFailingFor = err.Error(), time.Since(m.refused)
+}
+
+// watchBucket calls read until ctx ends.
+func (m *meter) watchBucket(ctx context.Context, read func(context.Context) error) {
+	for ctx.Err() == nil {
+		pause, problem := bucketEvery, ""
+		m.mu.Lock()
+		m.reading = time.Now()
+		m.mu.Unlock()
+		limited, cancel := context.WithTimeout(ctx, changeTimeout)
+		if err := read(limited); err != nil && ctx.Err() == nil {
+			pause, problem = measureEvery, err.Error()
+		}
+		cancel()
+		m.mu.Lock()
+		m.last.BucketChecked, m.last.BucketError, m.reading = true, problem, time.Time{}
+		m.mu.Unlock()
+		_ = backoff.Sleep(ctx, pause) // the loop checks ctx
+	}
+}
+
+// bucketInDoubt reports whether this machine's access to the bucket is worth a comparison with the others'.
+func (m *meter) bucketInDoubt() bool {
+	for _, c := range m.prober.Report().Clusters {
+		for _, r := range c.Primaries {
+			if r.Outcome == insight.LogFull { // a busy shard gets there before the next read
+				return true
+			}
+		}
+	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.last.BucketError != "" || !m.reading.IsZero() && time.Since(m.reading) > trialTime
+}
+
+// measureDisks returns each file system of a server's directory once.
+func measureDisks(dir home.Dir) (disks []wire.Disk) {
+	var seen []unix.Stat_t
+	for _, name := range []string{"", home.Etcd, home.Temp, home.Agent} {
+		var file unix.Stat_t
+		var system unix.Statfs_t
+		path := dir.Path(name)
+		err := unix.Stat(path, &file)
+		if err == nil {
+			err = unix.Statfs(path, &system)
+		}
+		switch {
+		case name == home.Etcd && errors.Is(err, fs.ErrNotExist): // a worker has none
+		case err != nil:
+			disks = append(disks, wire.Disk{Path: path, Error: err.Error()})
+		case !slices.ContainsFunc(seen, func(other unix.Stat_t) bool { return other.Dev == file.Dev }):
+			seen = append(seen, file)
+			disks = append(disks, wire.Disk{Path: path, Free: int64(system.Bavail) * int64(system.Bsize), Total: int64(system.Blocks) * int64(system.Bsize)})
+		}
+	}
+	return disks
+}
+
+// caExpiry returns when the first of the two CAs expires, or zero if one cannot be read.
+func caExpiry(dir home.Dir) time.Time {
+	var expiries []time.Time
+	for _, path := range []string{dir.Path(home.CA), dir.Path(home.PeerCA)} {
+		ca := certexpiry.CAFile("", path).Read()[path]
+		if ca == nil {
+			return time.Time{}
+		}
+		expiries = append(expiries, ca.NotAfter)
+	}
+	return slices.MinFunc(expiries, time.Time.Compare)
+}

@@ -1,0 +1,118 @@
+package server
+
+import (
+	"context"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/redoubtdb/redoubt/internal/base/wallclock"
+	"github.com/redoubtdb/redoubt/internal/crypto/pki"
+	"github.com/redoubtdb/redoubt/internal/server/founding"
+	"github.com/redoubtdb/redoubt/internal/server/home"
+	"github.com/redoubtdb/redoubt/internal/server/peer"
+	"github.com/redoubtdb/redoubt/internal/server/roster"
+	"github.com/redoubtdb/redoubt/internal/test/clocktest"
+	"github.com/redoubtdb/redoubt/internal/test/testenv"
+	"github.com/redoubtdb/redoubt/s3segments"
+)
+
+// wantRenewed checks whether all certificates are dated by the true time of now.
+func wantRenewed(t *testing.T, dir home.Dir, name string, want bool, issued time.Time) {
+	t.Helper()
+	if want {
+		issued = time.Now()
+	}
+	for _, file := range []string{home.ServerCert, home.PeerCert, home.ControlCert, home.HostCert} {
+		pair, err := dir.KeyPair(file)
+		must(t, err)
+		if pair.Leaf.NotAfter.Sub(issued.Add(pki.Life)).Abs() > time.Hour {
+			t.Errorf("%s: %s expires at %v", name, file, pair.Leaf.NotAfter)
+		}
+	}
+}
+
+func TestCertificatesRenewThemselves(t *testing.T) {
+	const year = 365 * 24 * time.Hour
+	for name, c := range map[string]struct {
+		days    int
+		clock   *wallclock.Clock
+		renewed bool
+	}{
+		"not due":                {50, nil, false},
+		"due":                    {61, nil, true},
+		"expired":                {400, nil, true},
+		"unchecked":              {10, clocktest.New(year).Clock, false},
+		"a year ahead":           {61, clocktest.New(year).Ask(2), false},
+		"a year behind":          {10, clocktest.New(-year).Ask(2), false},
+		"outvoted until the end": {90, clocktest.New(year).Ask(2), true},
+		"future, confirmed":      {-365, clocktest.New(0).Ask(1), true},
+		"future, no witness":     {-365, nil, false},
+	} {
+		issued := time.Now().AddDate(0, 0, -c.days)
+		dir, state, cas := newHome(t, issued)
+		s := &supervisor{dir: dir, secrets: home.Secrets{Authorities: cas}, renewed: time.Now().Add(-time.Hour), witnesses: witnesses{clock: c.clock}}
+		s.saved.Store(&state)
+		must(t, s.renew(false))
+		wantRenewed(t, dir, name, c.renewed, issued)
+	}
+}
+
+// bucketAhead refuses every request, and has a clock that is ahead by a duration.
+func bucketAhead(t *testing.T, by time.Duration) founding.Bucket {
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set("Date", time.Now().Add(by).UTC().Format(http.TimeFormat))
+		w.WriteHeader(http.StatusForbidden)
+	}))
+	t.Cleanup(server.Close)
+	bucket, err := founding.Open(t.Context(), s3segments.Config{URL: "s3://bucket/prod", Endpoint: server.URL, PathStyle: true, AccessKey: "key", SecretKey: "secret", Attempts: 1})
+	must(t, err)
+	t.Cleanup(func() { bucket.Close() })
+	return bucket
+}
+
+func TestExpiredCertificatesAreRenewedAtStartAfterAVote(t *testing.T) {
+	issued := time.Now().AddDate(0, 0, -400)
+	dir, state, cas := newHome(t, issued)
+	must(t, Setup(t.Context(), dir, Request{}, quiet))
+	wantRenewed(t, dir, "before the vote", false, issued)
+	s := &supervisor{dir: dir, secrets: home.Secrets{Authorities: cas}}
+	s.saved.Store(&state)
+	s.witnesses = witnesses{clock: wallclock.New(nil, 0), state: s.state, bucket: bucketWitness{bucket: bucketAhead(t, 0)}, bucketClock: new(bucketClock)}
+	must(t, s.renewAtStart(t.Context()))
+	wantRenewed(t, dir, "after it", true, issued)
+}
+
+func TestClockIsReadBeforeAJoinDespiteExpiredCertificates(t *testing.T) {
+	dir, state, cas := newHome(t, time.Now().AddDate(-1, 0, 0))
+	stop, err := peer.NewServer(state.Self.ID, nil).Listen(state.Self.ServerAddr(), dir, quiet)
+	must(t, err)
+	defer stop()
+	ca, err := cas.Peer.Parse()
+	must(t, err)
+	s := setup{request: Request{Join: state.Self.ServerAddr(), Token: roster.Token{CA: roster.Fingerprint(ca.Certificate())}}}
+	testenv.Eventually(t, time.Minute, "the server's time", s.checkClockForJoin)
+	if s.request.Token.CA = "another"; s.checkClockForJoin(t.Context()) == nil {
+		t.Error("a server of another installation was believed")
+	}
+}
+
+func TestInitRefusesAWrongClock(t *testing.T) {
+	var s setup
+	must(t, s.checkClockForInit(t.Context(), bucketAhead(t, 0)))
+	bucket := bucketAhead(t, time.Hour)
+	testenv.Eventually(t, time.Minute, "a refusal", func(ctx context.Context) error {
+		if !roster.IsRefusal(s.checkClockForInit(ctx, bucket)) {
+			return context.DeadlineExceeded // a bucket that answers too late is no witness
+		}
+		return nil
+	})
+	s.request.IgnoreClock = true
+	must(t, s.checkClockForInit(t.Context(), bucket))
+	err := refuseOffset(wallclock.Offset{Min: -time.Hour, Max: -time.Hour}, "the bucket", time.Date(2027, 1, 1, 12, 0, 0, 0, time.UTC))
+	if want := "shows 2027-01-01T12:00:00Z, but that of the bucket shows 2027-01-01T11:00:00Z"; err == nil || !strings.Contains(err.Error(), want) {
+		t.Error(err)
+	}
+}
