@@ -168,7 +168,7 @@ func selectionFlags(r restore.Request) (flags []string) {
 
 func printRestoreStatus(w io.Writer, s *restore.Status) error {
 	if s == nil {
-		_, err := fmt.Fprintln(w, "The shard has had no restore.")
+		_, err := fmt.Fprintln(w, "There has been no restore.")
 		return err
 	}
 	req := s.Basis.Request
