@@ -12,6 +12,7 @@ import (
 	"github.com/redoubtdb/redoubt/internal/server/home"
 	"github.com/redoubtdb/redoubt/internal/server/peer"
 	"github.com/redoubtdb/redoubt/internal/server/roster"
+	"github.com/redoubtdb/redoubt/internal/server/timing"
 	"github.com/redoubtdb/redoubt/internal/telemetry/audit"
 )
 
@@ -20,7 +21,7 @@ var errStopping = errors.New("the server is stopping")
 // amend makes the next revision. The supervisor does it, because a command may lack the service's way to the bucket.
 func (s *supervisor) amend(ctx context.Context, a peer.Amendment) (err error) {
 	defer func() { s.cfg.Audit.Record(withOutcome(a.Event, err)) }()
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 2*changeTimeout)
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 2*timing.ChangeTimeout)
 	defer cancel()
 	for _, name := range a.Regions {
 		if err := s.checkRegionHolds(ctx, name, a.Next.KeyFile().Keys().ID()); err != nil {
@@ -118,7 +119,7 @@ func (s *supervisor) checkSameBucket(ctx context.Context, other founding.Bucket,
 	if shared.StoreEndpoint == s.state().Shared.StoreEndpoint {
 		return nil
 	}
-	limited, cancel := context.WithTimeout(ctx, etcdTimeout)
+	limited, cancel := context.WithTimeout(ctx, timing.EtcdTimeout)
 	defer cancel()
 	present, _ := s.bucket.Heartbeats(limited)
 	n := s.state().View.Generation

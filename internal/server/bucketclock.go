@@ -12,6 +12,7 @@ import (
 	"github.com/redoubtdb/redoubt/internal/health"
 	"github.com/redoubtdb/redoubt/internal/server/founding"
 	"github.com/redoubtdb/redoubt/internal/server/home"
+	"github.com/redoubtdb/redoubt/internal/server/timing"
 	"github.com/redoubtdb/redoubt/internal/storage/bucketkeys"
 )
 
@@ -39,7 +40,7 @@ func (c *bucketClock) offset() *wallclock.Offset {
 
 // follow keeps the reading current until ctx ends.
 func (c *bucketClock) follow(ctx context.Context, bucket bucketWitness) {
-	for ; ctx.Err() == nil; _ = backoff.Sleep(ctx, bucketEvery) {
+	for ; ctx.Err() == nil; _ = backoff.Sleep(ctx, timing.BucketEvery) {
 		c.refresh(ctx, bucket)
 	}
 }
@@ -67,7 +68,7 @@ type bucketWitness struct {
 
 // read returns the bucket's time, or zero.
 func (w bucketWitness) read(ctx context.Context) time.Time {
-	signed, cancel := context.WithTimeout(ctx, etcdTimeout)
+	signed, cancel := context.WithTimeout(ctx, timing.EtcdTimeout)
 	defer cancel()
 	said, err := w.bucket.Folder(bucketkeys.ServerFolder).Clock(signed)
 	if !said.IsZero() || !bucketclock.MayBeClock(err) { // a refusal has the time too
@@ -77,7 +78,7 @@ func (w bucketWitness) read(ctx context.Context) time.Time {
 	if err != nil {
 		return time.Time{}
 	}
-	ctx, cancel = context.WithTimeout(ctx, etcdTimeout)
+	ctx, cancel = context.WithTimeout(ctx, timing.EtcdTimeout)
 	defer cancel()
 	return bucketclock.ReadAnonymously(ctx, w.dir.StoreConfig(w.shared), trust)
 }

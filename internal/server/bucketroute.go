@@ -12,6 +12,7 @@ import (
 	"github.com/redoubtdb/redoubt/internal/server/home"
 	"github.com/redoubtdb/redoubt/internal/server/peer"
 	"github.com/redoubtdb/redoubt/internal/server/rolemove"
+	"github.com/redoubtdb/redoubt/internal/server/timing"
 )
 
 const (
@@ -46,7 +47,7 @@ func (s *supervisor) bucketRoute() bucketRoute {
 // watch runs until ctx ends.
 func (b bucketRoute) watch(ctx context.Context) {
 	var lastLost time.Time
-	for lost := 0; backoff.Sleep(ctx, measureEvery) == nil; {
+	for lost := 0; backoff.Sleep(ctx, timing.MeasureEvery) == nil; {
 		if (b.held() || time.Since(lastLost) > rejoinAfter) && b.withdrawn.Swap(nil) != nil {
 			b.log.Info("this machine's control plane may lead and run jobs again")
 		}
@@ -82,7 +83,7 @@ func WatchFitness(ctx context.Context, dir home.Dir) (latest func() rolemove.Rep
 	watching.Go(func() {
 		server := peer.NewClient(dir)
 		defer server.Close()
-		for ; ctx.Err() == nil; _ = cadence.Sleep(ctx, measureEvery) {
+		for ; ctx.Err() == nil; _ = cadence.Sleep(ctx, timing.MeasureEvery) {
 			if r, err := peer.Fitness.Call(ctx, server, state.Self, peer.None{}); err == nil {
 				last.Store(&r)
 			}

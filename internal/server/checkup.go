@@ -17,6 +17,7 @@ import (
 	"github.com/redoubtdb/redoubt/internal/server/home"
 	"github.com/redoubtdb/redoubt/internal/server/peer"
 	"github.com/redoubtdb/redoubt/internal/server/roster"
+	"github.com/redoubtdb/redoubt/internal/server/timing"
 	"github.com/redoubtdb/redoubt/node/observer"
 )
 
@@ -78,7 +79,7 @@ func (c *checkup) survey(ctx context.Context, saved roster.View) (s roster.Surve
 
 // describeMachines adds the vitals of the machines that have answered a survey.
 func describeMachines(ctx context.Context, etcd clientv3.KV, peers peer.Client, self roster.Machine, s roster.Survey, quorum bool) *health.Installation {
-	ctx, cancel := context.WithTimeout(ctx, etcdTimeout)
+	ctx, cancel := context.WithTimeout(ctx, timing.EtcdTimeout)
 	defer cancel()
 	in := &health.Installation{
 		SeenFrom: self.Name, Quorum: quorum, DataLost: !quorum && lossOf(s).Certain, Recovering: s.Recovering,
@@ -118,7 +119,7 @@ func measureMachine(ctx context.Context, peers peer.Client, m roster.Machine, up
 			return v, new(wallclock.OffsetOf(v.Time, 0, asked, now, now))
 		}
 	}
-	ctx, cancel := context.WithTimeout(ctx, etcdTimeout/2)
+	ctx, cancel := context.WithTimeout(ctx, timing.EtcdTimeout/2)
 	defer cancel()
 	if offset, err := peers.Clock(ctx, m); err == nil {
 		return v, &offset
@@ -128,7 +129,7 @@ func measureMachine(ctx context.Context, peers peer.Client, m roster.Machine, up
 
 // published returns the zero value if etcd has no result, or does not answer.
 func published(ctx context.Context, etcd *clientv3.Client) wire.Health {
-	ctx, cancel := context.WithTimeout(ctx, etcdTimeout)
+	ctx, cancel := context.WithTimeout(ctx, timing.EtcdTimeout)
 	defer cancel()
 	h, _, _ := health.Published(ctx, etcd)
 	return h
@@ -148,7 +149,7 @@ func (in *Installation) HealthFacts(ctx context.Context, only string) health.Fac
 func (in *Installation) MachinesHealth(ctx context.Context, s roster.Survey, quorum bool) wire.Health {
 	f := health.Facts{Installation: describeMachines(ctx, in.etcd, in.peers, in.State.Self, s, quorum), Now: time.Now()}
 	if quorum && !s.Recovering {
-		ctx, cancel := context.WithTimeout(ctx, etcdTimeout)
+		ctx, cancel := context.WithTimeout(ctx, timing.EtcdTimeout)
 		defer cancel()
 		f.Fleet = health.GatherHosts(ctx, in.etcd)
 	}

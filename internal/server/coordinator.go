@@ -16,10 +16,12 @@ import (
 	"github.com/redoubtdb/redoubt/control/store"
 	"github.com/redoubtdb/redoubt/control/wire"
 	"github.com/redoubtdb/redoubt/internal/server/founding"
+	"github.com/redoubtdb/redoubt/internal/server/login"
 	"github.com/redoubtdb/redoubt/internal/server/member"
 	"github.com/redoubtdb/redoubt/internal/server/peer"
 	"github.com/redoubtdb/redoubt/internal/server/rolemove"
 	"github.com/redoubtdb/redoubt/internal/server/roster"
+	"github.com/redoubtdb/redoubt/internal/server/timing"
 )
 
 // defragTimeout bounds a defragmentation.
@@ -74,7 +76,7 @@ func (c coordinator) changeMembers(ctx context.Context) error {
 	if !leads(ctx, c.local) {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, changeTimeout)
+	ctx, cancel := context.WithTimeout(ctx, timing.ChangeTimeout)
 	defer cancel()
 	s, err := c.survey(ctx)
 	step := roster.Plan(s)
@@ -130,7 +132,7 @@ func describeVoteMove(before roster.View, old roster.Machine) string {
 
 // forget has a machine's nodes replaced, and revokes its access.
 func forget(ctx context.Context, etcd *clientv3.Client, m roster.Machine) error {
-	if err := errors.Join(fleet.Open(etcd, fleet.Options{}).RemoveHost(ctx, m.Name), revokeLogins(ctx, etcd, m)); err != nil {
+	if err := errors.Join(fleet.Open(etcd, fleet.Options{}).RemoveHost(ctx, m.Name), login.Revoke(ctx, etcd, m)); err != nil {
 		return err
 	}
 	return roster.FinishRemoval(ctx, etcd, m)
@@ -207,7 +209,7 @@ func (c coordinator) heartbeat(report func(error)) func(context.Context) error {
 			err = c.hints.bucket.SaveMachines(ctx, v.Machines)
 		}
 		if report(err); err == nil {
-			saved, last = v, began.Add(-tick/2) // so that the next one does not just miss its tick
+			saved, last = v, began.Add(-timing.Tick/2) // so that the next one does not just miss its tick
 			err = roster.RecordHeartbeat(ctx, c.local.Client, began)
 		}
 		return err

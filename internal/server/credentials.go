@@ -9,7 +9,9 @@ import (
 	"github.com/redoubtdb/redoubt/internal/server/founding"
 	"github.com/redoubtdb/redoubt/internal/server/home"
 	"github.com/redoubtdb/redoubt/internal/server/peer"
+	"github.com/redoubtdb/redoubt/internal/server/process"
 	"github.com/redoubtdb/redoubt/internal/server/roster"
+	"github.com/redoubtdb/redoubt/internal/server/timing"
 )
 
 // CheckBucketCommand is the subcommand of `redoubt server` that calls CheckBucket.
@@ -30,7 +32,7 @@ func CheckBucket(ctx context.Context, dir home.Dir) error {
 		return err
 	}
 	defer bucket.Close()
-	ctx, cancel := context.WithTimeout(ctx, changeTimeout)
+	ctx, cancel := context.WithTimeout(ctx, timing.ChangeTimeout)
 	defer cancel()
 	_, err = bucket.Latest(ctx)
 	return err
@@ -38,7 +40,7 @@ func CheckBucket(ctx context.Context, dir home.Dir) error {
 
 // tryOwnCredentials needs another process, because the SDK would find the shared key in this one's environment.
 func (s *supervisor) tryOwnCredentials(ctx context.Context, _ peer.None) (peer.None, error) {
-	cmd := command(ctx, s.cfg.Program, []string{"server", CheckBucketCommand, "--dir", string(s.dir)})
+	cmd := process.Command(ctx, s.cfg.Program, []string{"server", CheckBucketCommand, "--dir", string(s.dir)})
 	cmd.Env = append([]string{}, s.cfg.OwnEnv...) // nil would inherit this one's
 	if out, err := cmd.CombinedOutput(); err != nil {
 		return peer.None{}, fmt.Errorf("%s (%w)", bytes.TrimSpace(out), err)

@@ -12,6 +12,7 @@ import (
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/history/clusterlog"
 	"github.com/redoubtdb/redoubt/internal/server/roster"
+	"github.com/redoubtdb/redoubt/internal/server/timing"
 )
 
 // readDeparture returns what it has read so far with an error.
@@ -20,8 +21,8 @@ func (in *Installation) readDeparture(ctx context.Context, s roster.Survey, m ro
 	if d.fleet, err = in.overview(ctx); err != nil {
 		return d, err
 	}
-	err = retry(ctx, settleTimeout, in.Progress, func(ctx context.Context) error {
-		ctx, cancel := context.WithTimeout(ctx, changeTimeout)
+	err = timing.Retry(ctx, settleTimeout, in.Progress, func(ctx context.Context) error {
+		ctx, cancel := context.WithTimeout(ctx, timing.ChangeTimeout)
 		defer cancel()
 		clusters, err := store.Attach(in.etcd, store.Options{}).Clusters.All(ctx)
 		for _, c := range clusters {
@@ -48,7 +49,7 @@ func (in *Installation) readDeparture(ctx context.Context, s roster.Survey, m ro
 
 // readSettledDeparture does not take a server for dead because of one missed answer.
 func (in *Installation) readSettledDeparture(ctx context.Context, s roster.Survey, m roster.Machine) (d departure, err error) {
-	_ = retry(ctx, settleTimeout, in.Progress, func(context.Context) error { // after that, the silence counts
+	_ = timing.Retry(ctx, settleTimeout, in.Progress, func(context.Context) error { // after that, the silence counts
 		if d, err = in.readDeparture(ctx, s, m); err != nil || d.doubtful() == "" {
 			return nil
 		}
@@ -103,7 +104,7 @@ func (in *Installation) evacuate(ctx context.Context, m roster.Machine) error {
 	if err := in.setDraining(ctx, m.Name, true); err != nil {
 		return err
 	}
-	return retry(ctx, clusterTimeout, in.Progress, func(ctx context.Context) error {
+	return timing.Retry(ctx, clusterTimeout, in.Progress, func(ctx context.Context) error {
 		s, _ := in.Survey(ctx)
 		d, err := in.readSettledDeparture(ctx, s, m)
 		if err != nil {
@@ -115,7 +116,7 @@ func (in *Installation) evacuate(ctx context.Context, m roster.Machine) error {
 
 // Fleet returns the servers' agents and nodes, or nothing if etcd does not answer promptly.
 func (in *Installation) Fleet(ctx context.Context) fleet.Overview {
-	ctx, cancel := context.WithTimeout(ctx, etcdTimeout)
+	ctx, cancel := context.WithTimeout(ctx, timing.EtcdTimeout)
 	defer cancel()
 	all, _ := fleet.Open(in.etcd, fleet.Options{}).Overview(ctx)
 	return all

@@ -12,6 +12,7 @@ import (
 	"github.com/redoubtdb/redoubt/control/wire"
 	"github.com/redoubtdb/redoubt/internal/server/home"
 	"github.com/redoubtdb/redoubt/internal/server/peer"
+	"github.com/redoubtdb/redoubt/internal/server/timing"
 )
 
 // OwnSettings are what a server has found on its machine when it started.
@@ -96,7 +97,7 @@ func (in *Installation) Settings(ctx context.Context) (all wire.Settings, _ erro
 			in.report("warning: server " + m.Name + " does not answer, so its settings are not shown")
 			continue
 		}
-		limited, cancel := context.WithTimeout(ctx, changeTimeout)
+		limited, cancel := context.WithTimeout(ctx, timing.ChangeTimeout)
 		list, err := peer.Settings.Call(limited, in.peers, m, peer.None{})
 		if cancel(); err != nil {
 			in.report(fmt.Sprintf("warning: the settings of server %s are not shown: %v", m.Name, err))

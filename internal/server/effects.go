@@ -17,6 +17,7 @@ import (
 	"github.com/redoubtdb/redoubt/internal/server/home"
 	"github.com/redoubtdb/redoubt/internal/server/peer"
 	"github.com/redoubtdb/redoubt/internal/server/roster"
+	"github.com/redoubtdb/redoubt/internal/server/timing"
 )
 
 // Preview receives the effects of a change once it has passed its checks, and before it is made.
@@ -26,8 +27,8 @@ type Preview struct {
 }
 
 func (in *Installation) overview(ctx context.Context) (all fleet.Overview, err error) {
-	err = retry(ctx, settleTimeout, in.Progress, func(ctx context.Context) (err error) {
-		ctx, cancel := context.WithTimeout(ctx, etcdTimeout)
+	err = timing.Retry(ctx, settleTimeout, in.Progress, func(ctx context.Context) (err error) {
+		ctx, cancel := context.WithTimeout(ctx, timing.EtcdTimeout)
 		defer cancel()
 		all, err = fleet.Open(in.etcd, fleet.Options{}).Overview(ctx)
 		return err
@@ -40,8 +41,8 @@ func (in *Installation) readClusters(ctx context.Context) (all fleet.Overview, c
 	if all, err = in.overview(ctx); err != nil {
 		return all, nil, err
 	}
-	err = retry(ctx, settleTimeout, in.Progress, func(ctx context.Context) (err error) {
-		ctx, cancel := context.WithTimeout(ctx, changeTimeout)
+	err = timing.Retry(ctx, settleTimeout, in.Progress, func(ctx context.Context) (err error) {
+		ctx, cancel := context.WithTimeout(ctx, timing.ChangeTimeout)
 		defer cancel()
 		clusters, err = store.Attach(in.etcd, store.Options{}).Clusters.All(ctx)
 		return err
@@ -204,7 +205,7 @@ func describeRestarts(s roster.Survey, outlooks map[string]peer.Outlook, all fle
 
 // awaitAddress waits until the clusters' certificates have a new shared address. A cluster that is stuck gets a warning.
 func (in *Installation) awaitAddress(ctx context.Context, address string) {
-	if err := retry(ctx, settleTimeout, in.Progress, func(ctx context.Context) error {
+	if err := timing.Retry(ctx, settleTimeout, in.Progress, func(ctx context.Context) error {
 		all, err := in.overview(ctx)
 		if waiting := uncoveredClusters(all, address); len(waiting) > 0 {
 			return fmt.Errorf("the certificates of cluster %s do not have %s yet", slices.Min(waiting), address)

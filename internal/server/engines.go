@@ -15,6 +15,8 @@ import (
 	"github.com/redoubtdb/redoubt/control/store"
 	"github.com/redoubtdb/redoubt/control/wire"
 	"github.com/redoubtdb/redoubt/internal/server/home"
+	"github.com/redoubtdb/redoubt/internal/server/login"
+	"github.com/redoubtdb/redoubt/internal/server/timing"
 )
 
 // engines is the directory of the programs that the agent runs nodes with.
@@ -98,7 +100,7 @@ func (s *supervisor) tendEngines(ctx context.Context) (err error) {
 	if s.status.Load().Problem != "" || state.View.Recovering {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, changeTimeout)
+	ctx, cancel := context.WithTimeout(ctx, timing.ChangeTimeout)
 	defer cancel()
 	if s.resources == nil {
 		if s.resources, err = store.Open(ctx, s.etcd, store.Options{}); err != nil {
@@ -133,7 +135,7 @@ func (s *supervisor) upgradeNext(ctx context.Context, clusters []wire.Resource[s
 	if stopped != nil {
 		return stopped
 	}
-	api, err := openAPI(s.dir, state)
+	api, err := login.OpenAPI(s.dir, state)
 	if err != nil {
 		return err
 	}

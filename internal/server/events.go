@@ -6,6 +6,7 @@ import (
 
 	"github.com/redoubtdb/redoubt/control/wire"
 	"github.com/redoubtdb/redoubt/internal/server/roster"
+	"github.com/redoubtdb/redoubt/internal/server/timing"
 )
 
 // eventTimeout lets an event outwait the election or the slow member that it is about.
@@ -15,7 +16,7 @@ const eventTimeout = 30 * time.Second
 func (c coordinator) announce(ctx context.Context, from roster.Machine, kind wire.EventType, reason, message string) {
 	c.log.Info(message, "event", reason)
 	add := c.events.Prepare(wire.Event{Resource: "hosts/" + from.Name, Type: kind, Reason: reason, Message: message})
-	if err := retry(ctx, eventTimeout, nil, add); err != nil {
+	if err := timing.Retry(ctx, eventTimeout, nil, add); err != nil {
 		c.log.Warn("cannot record an event", "event", reason, "err", err)
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/redoubtdb/redoubt/internal/server/peer"
 	"github.com/redoubtdb/redoubt/internal/server/rolemove"
 	"github.com/redoubtdb/redoubt/internal/server/roster"
+	"github.com/redoubtdb/redoubt/internal/server/timing"
 )
 
 // moveHistory has the automatic moves that this process has attempted or declined. It is kept in memory, because the
@@ -90,7 +91,7 @@ func (s *supervisor) fitness() rolemove.Report {
 }
 
 func askFitness(ctx context.Context, peers peer.Client, machines []roster.Machine) []rolemove.Report {
-	return gatherReports(ctx, tick, machines, func(ctx context.Context, m roster.Machine) (rolemove.Report, error) {
+	return gatherReports(ctx, timing.Tick, machines, func(ctx context.Context, m roster.Machine) (rolemove.Report, error) {
 		return peer.Fitness.Call(ctx, peers, m, peer.None{})
 	})
 }

@@ -14,13 +14,14 @@ import (
 	"github.com/redoubtdb/redoubt/internal/server/home"
 	"github.com/redoubtdb/redoubt/internal/server/member"
 	"github.com/redoubtdb/redoubt/internal/server/roster"
+	"github.com/redoubtdb/redoubt/internal/server/timing"
 )
 
 var errNoQuorum = errors.New("waiting for etcd's quorum")
 
 // readView tries twice, first briefly. A request may go to a silent member, which the client avoids after a timeout.
 func readView(ctx context.Context, etcd *clientv3.Client) (v roster.View, err error) {
-	for _, timeout := range []time.Duration{etcdTimeout / 4, etcdTimeout * 3 / 4} {
+	for _, timeout := range []time.Duration{timing.EtcdTimeout / 4, timing.EtcdTimeout * 3 / 4} {
 		attempt, cancel := context.WithTimeout(ctx, timeout)
 		v, err = roster.Read(attempt, etcd)
 		if cancel(); err == nil {
@@ -50,7 +51,7 @@ func (s *supervisor) refresh(ctx context.Context) (*roster.View, error) {
 	if v.Generation > known.Generation {
 		s.log.Warn("a recovery has replaced etcd; moving to the new one", "generation", v.Generation)
 		s.services.stop()
-		s.member.stop()
+		s.member.Stop()
 		if err := member.SetAside(s.dir, s.log); err != nil {
 			return nil, err
 		}
@@ -91,7 +92,7 @@ func (s *supervisor) setStaleDataAside() error {
 		return err
 	}
 	s.log.Warn("this machine's etcd data is an old copy, and will not be used")
-	s.member.stop()
+	s.member.Stop()
 	s.services.stop()
 	return member.SetAside(s.dir, s.log)
 }
@@ -106,7 +107,7 @@ func (s *supervisor) tendMember(current *roster.View, status *roster.Status) err
 		return err
 	}
 	if s.replaced(s.state().View.Generation) {
-		s.member.stop()
+		s.member.Stop()
 		return nil
 	}
 	if status.HasData, err = member.HasData(s.dir); err != nil {
@@ -116,22 +117,22 @@ func (s *supervisor) tendMember(current *roster.View, status *roster.Status) err
 	args := []string{"server", "etcd", "--dir", string(s.dir), "--log-level", s.cfg.LogLevel, "--log-format", s.cfg.LogFormat}
 	switch roster.DutyOf(s.self, status.HasData, s.state().MemberID, current) {
 	case roster.Idle:
-		s.member.stop()
+		s.member.Stop()
 	case roster.Resume:
-		s.member.ensure(args)
+		s.member.Ensure(args)
 	case roster.ReportLoss:
-		s.member.stop()
+		s.member.Stop()
 		own, _ := current.MemberOf(s.self)
 		status.Lost = own.ID
 	case roster.Discard:
-		s.member.stop()
+		s.member.Stop()
 		return member.SetAsideReplaced(s.dir, s.log)
 	case roster.Join:
 		own, _ := current.MemberOf(s.self)
-		if s.member.running() && own.ID == s.state().MemberID {
+		if s.member.Running() && own.ID == s.state().MemberID {
 			return nil
 		}
-		s.member.stop()
+		s.member.Stop()
 		// A database without its raft log may be left.
 		if err := os.RemoveAll(s.dir.Path(home.EtcdMember)); err != nil {
 			return err
@@ -139,7 +140,7 @@ func (s *supervisor) tendMember(current *roster.View, status *roster.Status) err
 		if err := s.update(func(next *home.State) { next.MemberID = own.ID }); err != nil {
 			return err
 		}
-		s.member.ensure(append(args, "--learner"))
+		s.member.Ensure(append(args, "--learner"))
 	}
 	return nil
 }
@@ -166,7 +167,7 @@ func (s *supervisor) checkMember(ctx context.Context, v roster.View, status *ros
 }
 
 func memberHealth(ctx context.Context, local member.Local) (member.Health, error) {
-	ctx, cancel := context.WithTimeout(ctx, etcdTimeout)
+	ctx, cancel := context.WithTimeout(ctx, timing.EtcdTimeout)
 	defer cancel()
 	return local.Health(ctx)
 }

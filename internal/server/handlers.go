@@ -11,6 +11,7 @@ import (
 	"github.com/redoubtdb/redoubt/internal/server/peer"
 	"github.com/redoubtdb/redoubt/internal/server/rolemove"
 	"github.com/redoubtdb/redoubt/internal/server/roster"
+	"github.com/redoubtdb/redoubt/internal/server/timing"
 	"github.com/redoubtdb/redoubt/internal/telemetry/audit"
 	"github.com/redoubtdb/redoubt/node"
 )
@@ -70,7 +71,7 @@ func (s *supervisor) authorize(ctx context.Context, caller string) error {
 	if _, listed := v.ByID(caller); err != nil || listed {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(ctx, etcdTimeout)
+	ctx, cancel := context.WithTimeout(ctx, timing.EtcdTimeout)
 	defer cancel()
 	removedAt, err := roster.RemovedAt(ctx, s.etcd, caller)
 	if err != nil {
@@ -94,7 +95,7 @@ func (s *supervisor) admit(ctx context.Context, r peer.JoinRequest) (w peer.Welc
 		Resource: fmt.Sprintf("server/%.100s", r.Machine.Name),
 	}
 	defer func() { s.cfg.Audit.Record(withOutcome(event, err)) }()
-	ctx, cancel := context.WithTimeout(ctx, changeTimeout)
+	ctx, cancel := context.WithTimeout(ctx, timing.ChangeTimeout)
 	defer cancel()
 	if err := cmp.Or(roster.CheckToken(ctx, s.etcd, r.Secret, s.witnesses.clock.Agreed()), checkMachine(r.Machine)); err != nil {
 		return w, err

@@ -18,7 +18,9 @@ import (
 	"github.com/redoubtdb/redoubt/internal/history/clusterlog"
 	"github.com/redoubtdb/redoubt/internal/jobs/admin"
 	"github.com/redoubtdb/redoubt/internal/server/home"
+	"github.com/redoubtdb/redoubt/internal/server/process"
 	"github.com/redoubtdb/redoubt/internal/server/roster"
+	"github.com/redoubtdb/redoubt/internal/server/timing"
 )
 
 // drainTimeout is how long a machine that is being removed waits for its primaries to get successors.
@@ -32,7 +34,7 @@ func awaitsRepair(nodes []etcdfence.NodeInfo) bool {
 // handOver fails over the primaries on a host. Unless its nodes are about to stop, it leaves those that await a repair,
 // or whose replicas cannot be reached.
 func handOver(ctx context.Context, etcd *clientv3.Client, dir home.Dir, host string, stopping bool, log *slog.Logger) error {
-	ctx, cancel := context.WithTimeout(ctx, changeTimeout)
+	ctx, cancel := context.WithTimeout(ctx, timing.ChangeTimeout)
 	defer cancel()
 	if _, err := readView(ctx, etcd); err != nil {
 		return err
@@ -70,7 +72,7 @@ func (s *supervisor) leave(ctx context.Context) error {
 	if s.left {
 		return nil
 	}
-	if err := retry(ctx, drainTimeout, nil, func(ctx context.Context) error {
+	if err := timing.Retry(ctx, drainTimeout, nil, func(ctx context.Context) error {
 		// Draining gives a shard without replicas a second node.
 		return errors.Join(fleet.Open(s.etcd, fleet.Options{}).Drain(ctx, nil, s.self.Name, true),
 			s.coordinator().resign(ctx), handOver(ctx, s.etcd, s.dir, s.self.Name, true, s.log))
@@ -81,7 +83,7 @@ func (s *supervisor) leave(ctx context.Context) error {
 		return errNoQuorum // the nodes may be needed for a recovery
 	}
 	s.services.stop()
-	err := agent.StopAll(s.dir.Path(home.Agent), stopTimeout)
+	err := agent.StopAll(s.dir.Path(home.Agent), process.StopTimeout)
 	s.left = err == nil
 	return err
 }
@@ -102,11 +104,11 @@ func (s *supervisor) shutDown(ctx context.Context, cause error) (err error) {
 	}
 	s.services.stop()
 	if removed || s.cfg.StopNodes && !restart {
-		err = agent.StopAll(s.dir.Path(home.Agent), stopTimeout)
+		err = agent.StopAll(s.dir.Path(home.Agent), process.StopTimeout)
 	} else {
 		s.log.Info("the nodes and the relay keep running, and the next start adopts them")
 	}
-	s.member.stop()
+	s.member.Stop()
 	switch {
 	case err == nil && removed:
 		return cmp.Or(s.dir.Retire(), cause)

@@ -12,6 +12,7 @@ import (
 	"github.com/redoubtdb/redoubt/internal/server/home"
 	"github.com/redoubtdb/redoubt/internal/server/member"
 	"github.com/redoubtdb/redoubt/internal/server/roster"
+	"github.com/redoubtdb/redoubt/internal/server/timing"
 )
 
 // A machine reads the bucket's hints every hintsEvery, and every searchEvery while it has no quorum.
@@ -45,7 +46,7 @@ func (h *hintCache) get() (founding.Hints, error) {
 // run reads the hints until ctx ends. If state is that of a machine that has moved, it also announces the address.
 func (h *hintCache) run(ctx context.Context, state home.State, hasQuorum func() bool) {
 	for read := (time.Time{}); ; {
-		limited, cancel := context.WithTimeout(ctx, changeTimeout)
+		limited, cancel := context.WithTimeout(ctx, timing.ChangeTimeout)
 		if time.Since(read) > hintsEvery || !hasQuorum() {
 			if err := h.read(limited); err != nil {
 				h.failure.Store(&err)

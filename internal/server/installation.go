@@ -17,6 +17,7 @@ import (
 	"github.com/redoubtdb/redoubt/internal/server/member"
 	"github.com/redoubtdb/redoubt/internal/server/peer"
 	"github.com/redoubtdb/redoubt/internal/server/roster"
+	"github.com/redoubtdb/redoubt/internal/server/timing"
 )
 
 const (
@@ -96,11 +97,11 @@ const refuseNoQuorum = roster.Refusal("etcd has no quorum: " + NoQuorumAdvice)
 
 // write retries a repeatable change through an election or a silent member.
 func (in *Installation) write(ctx context.Context, change func(context.Context) error) error {
-	return retry(ctx, refusalTime, in.Progress, func(ctx context.Context) error {
+	return timing.Retry(ctx, refusalTime, in.Progress, func(ctx context.Context) error {
 		if _, quorum := in.view(ctx); !quorum {
 			return errNoQuorum
 		}
-		ctx, cancel := context.WithTimeout(ctx, etcdTimeout)
+		ctx, cancel := context.WithTimeout(ctx, timing.EtcdTimeout)
 		defer cancel()
 		return change(ctx)
 	})
@@ -145,7 +146,7 @@ func (in *Installation) exclusively(ctx context.Context, purpose, name string, c
 		}
 		return err
 	}
-	err := retry(ctx, readyTimeout, in.Progress, func(context.Context) error {
+	err := timing.Retry(ctx, readyTimeout, in.Progress, func(context.Context) error {
 		if _, quorum := in.view(ctx); !quorum {
 			return refuse(refuseNoQuorum)
 		}
@@ -213,7 +214,7 @@ func (in *Installation) Renew(ctx context.Context, name string) (time.Time, erro
 
 // await waits until a server is ready, and is not the process that started at previous.
 func (in *Installation) await(ctx context.Context, m roster.Machine, previous time.Time) (status roster.Status, err error) {
-	err = retry(ctx, readyTimeout, in.Progress, func(ctx context.Context) error {
+	err = timing.Retry(ctx, readyTimeout, in.Progress, func(ctx context.Context) error {
 		s, _ := in.peers.Survey(ctx, roster.View{Machines: []roster.Machine{m}})
 		switch status = s.Statuses[m.ID]; {
 		case !s.Up(m):
@@ -238,7 +239,7 @@ func (in *Installation) AwaitReady(ctx context.Context) error {
 	if _, err := in.await(ctx, in.State.Self, time.Time{}); err != nil {
 		return err
 	}
-	_ = retry(ctx, settleTimeout, in.Progress, func(ctx context.Context) error { // the caller reports the redundancy
+	_ = timing.Retry(ctx, settleTimeout, in.Progress, func(ctx context.Context) error { // the caller reports the redundancy
 		if s, _ := in.Survey(ctx); roster.Plan(s) != (roster.Step{}) {
 			return errUnsettled
 		}
@@ -249,7 +250,7 @@ func (in *Installation) AwaitReady(ctx context.Context) error {
 
 // awaitAll waits until all running servers are ready in the current view, and no membership change is due.
 func (in *Installation) awaitAll(ctx context.Context) error {
-	return retry(ctx, readyTimeout, in.Progress, func(ctx context.Context) error {
+	return timing.Retry(ctx, readyTimeout, in.Progress, func(ctx context.Context) error {
 		s, quorum := in.Survey(ctx)
 		if !quorum {
 			return errNoQuorum

@@ -7,6 +7,7 @@ import (
 
 	"github.com/redoubtdb/redoubt/internal/server/member"
 	"github.com/redoubtdb/redoubt/internal/server/roster"
+	"github.com/redoubtdb/redoubt/internal/server/timing"
 )
 
 // lastCheck is what the supervisor's latest check has read from etcd. Periodic tasks use it to find that they have
@@ -18,7 +19,7 @@ type lastCheck struct {
 }
 
 // recent is false for nil, and once the next check is late.
-func (c *lastCheck) recent() bool { return c != nil && time.Since(c.at) < tick*3/2 }
+func (c *lastCheck) recent() bool { return c != nil && time.Since(c.at) < timing.Tick*3/2 }
 
 // spaceIsFine reports that the member needs no maintenance.
 func (c *lastCheck) spaceIsFine() bool { return c.recent() && !c.health.Full && !c.health.Fragmented() }

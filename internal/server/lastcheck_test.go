@@ -7,6 +7,7 @@ import (
 
 	"github.com/redoubtdb/redoubt/internal/server/member"
 	"github.com/redoubtdb/redoubt/internal/server/roster"
+	"github.com/redoubtdb/redoubt/internal/server/timing"
 	"github.com/redoubtdb/redoubt/internal/test/bubble"
 )
 
@@ -21,17 +22,17 @@ func TestLastCheckSparesOnlyNeedlessWork(t *testing.T) {
 	well := &roster.Status{View: v, Quorum: true, Serving: 3}
 	bubble.Test(t, func(t *testing.T) {
 		check := func(age time.Duration, h member.Health) *lastCheck { return &lastCheck{time.Now().Add(-age), v, h} }
-		leader := check(tick, member.Health{Leader: true})
+		leader := check(timing.Tick, member.Health{Leader: true})
 		for name, c := range map[string]struct {
 			last                    *lastCheck
 			third                   *roster.Status
 			settled, space, follows bool
 		}{
 			"no check":           {nil, well, false, false, false},
-			"an old check":       {check(2*tick, member.Health{}), well, false, false, false},
-			"a follower":         {check(tick, member.Health{}), nil, true, true, true},
-			"full":               {check(tick, member.Health{Full: true}), nil, true, false, true},
-			"fragmented":         {check(tick, member.Health{Size: 90, Quota: 100}), nil, true, false, true},
+			"an old check":       {check(2*timing.Tick, member.Health{}), well, false, false, false},
+			"a follower":         {check(timing.Tick, member.Health{}), nil, true, true, true},
+			"full":               {check(timing.Tick, member.Health{Full: true}), nil, true, false, true},
+			"fragmented":         {check(timing.Tick, member.Health{Size: 90, Quota: 100}), nil, true, false, true},
 			"the leader":         {leader, well, true, true, false},
 			"a silent machine":   {leader, nil, true, true, false},
 			"a lost disk":        {leader, &roster.Status{View: v, Quorum: true, Lost: 3}, false, true, false},

@@ -11,6 +11,7 @@ import (
 	"github.com/redoubtdb/redoubt/internal/cadence"
 	"github.com/redoubtdb/redoubt/internal/server/rolemove"
 	"github.com/redoubtdb/redoubt/internal/server/roster"
+	"github.com/redoubtdb/redoubt/internal/server/timing"
 )
 
 // resign passes etcd's leadership to the fittest healthy voter, if this machine has it and there is one.
@@ -20,14 +21,14 @@ func (c coordinator) resign(ctx context.Context) error {
 	}
 	s, err := c.survey(ctx)
 	if next := c.leadershipFacts(ctx, s.View, s.Healthy).Successors(); len(next) > 0 {
-		return c.moveLeader(ctx, s.View, next[0].Machine, etcdTimeout)
+		return c.moveLeader(ctx, s.View, next[0].Machine, timing.EtcdTimeout)
 	}
 	return err
 }
 
 // isLeader is like leads, but takes the member's word for it, and so works while etcd is slow.
 func (c coordinator) isLeader(ctx context.Context) bool {
-	ctx, cancel := context.WithTimeout(ctx, etcdTimeout)
+	ctx, cancel := context.WithTimeout(ctx, timing.EtcdTimeout)
 	defer cancel()
 	return c.local.IsLeader(ctx)
 }
@@ -51,7 +52,7 @@ func (c coordinator) moveLeader(ctx context.Context, v roster.View, to string, t
 // can do that, and one that hangs altogether loses an election instead. A slow leader makes requests time out, so
 // this uses the saved view, and does not wait for a quorum or take the roster's lock.
 func (c coordinator) watchLeadership(ctx context.Context, saved func() roster.View, history *moveHistory) {
-	for cadence.Sleep(ctx, tick/2) == nil {
+	for cadence.Sleep(ctx, timing.Tick/2) == nil {
 		if !c.fitness().SlowDisk() {
 			continue
 		}
@@ -74,7 +75,7 @@ func (c coordinator) watchLeadership(ctx context.Context, saved func() roster.Vi
 // locked reports whether another voter may be about to restart, pause or leave. No answer is no hold, because the
 // slow disk may be its cause.
 func (c coordinator) locked(ctx context.Context) bool {
-	ctx, cancel := context.WithTimeout(ctx, tick)
+	ctx, cancel := context.WithTimeout(ctx, timing.Tick)
 	defer cancel()
 	locked, err := roster.Locked(ctx, c.local.Client)
 	return err == nil && locked
@@ -82,7 +83,7 @@ func (c coordinator) locked(ctx context.Context) bool {
 
 func (c coordinator) stepDown(ctx context.Context, v roster.View, d rolemove.Decision, history *moveHistory) {
 	// A slow member also takes long to learn that its request has succeeded.
-	err := c.moveLeader(ctx, v, d.To, changeTimeout)
+	err := c.moveLeader(ctx, v, d.To, timing.ChangeTimeout)
 	history.add(rolemove.Attempt{Move: d.Move, Failed: err != nil})
 	if err != nil {
 		c.log.Warn("cannot hand etcd's leadership over", "to", d.To, "evidence", d.Evidence, "err", err)

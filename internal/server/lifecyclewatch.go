@@ -8,6 +8,7 @@ import (
 
 	"github.com/redoubtdb/redoubt/internal/base/backoff"
 	"github.com/redoubtdb/redoubt/internal/server/founding"
+	"github.com/redoubtdb/redoubt/internal/server/timing"
 )
 
 // lifecycleEvery is the time between two readings of a cluster's lifecycle rules. Such rules count in days.
@@ -46,7 +47,7 @@ func (m *meter) watchLifecycle(ctx context.Context, bucket founding.Bucket) {
 	w := lifecycleWatch{read: func(ctx context.Context, cluster string) ([]string, error) {
 		return bucket.Folder(cluster).HarmfulRules(ctx)
 	}}
-	for backoff.Sleep(ctx, bucketEvery) == nil {
+	for backoff.Sleep(ctx, timing.BucketEvery) == nil {
 		harmful := w.observe(ctx, slices.Collect(maps.Keys(m.prober.Report().Clusters)), time.Now())
 		m.mu.Lock()
 		m.last.HarmfulRules = harmful

@@ -11,6 +11,7 @@ import (
 	"github.com/redoubtdb/redoubt/internal/region/mirror"
 	"github.com/redoubtdb/redoubt/internal/server/founding"
 	"github.com/redoubtdb/redoubt/internal/server/roster"
+	"github.com/redoubtdb/redoubt/internal/server/timing"
 )
 
 // watchTime is how long heartbeats must stay unchanged before a takeover. It covers an election between two of them.
@@ -61,7 +62,7 @@ func (c *livenessCheck) run(ctx context.Context, bucket founding.Bucket, s roste
 		if len(watched) == 0 || asked.Sub(c.since) >= watchTime {
 			return nil
 		}
-		if err := backoff.Sleep(ctx, tick); err != nil {
+		if err := backoff.Sleep(ctx, timing.Tick); err != nil {
 			return err
 		}
 	}
@@ -100,7 +101,7 @@ func checkMirrorsSilent(ctx context.Context, bucket founding.Bucket, clusters []
 		} else if asked.Sub(since) >= watchTime {
 			return nil
 		}
-		if err := backoff.Sleep(ctx, tick); err != nil {
+		if err := backoff.Sleep(ctx, timing.Tick); err != nil {
 			return err
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/redoubtdb/redoubt/internal/base/backoff"
 	"github.com/redoubtdb/redoubt/internal/health"
 	"github.com/redoubtdb/redoubt/internal/health/probe"
+	"github.com/redoubtdb/redoubt/internal/server/timing"
 )
 
 // healthEvery is the pause between two checks of the installation.
@@ -58,7 +59,7 @@ func (s *supervisor) checkHealth(ctx context.Context, c *checkup, last wire.Heal
 	}
 	h := health.Derive(facts)
 	if facts.Fleet != nil && s.status.Load().Quorum {
-		ctx, cancel := context.WithTimeout(ctx, etcdTimeout)
+		ctx, cancel := context.WithTimeout(ctx, timing.EtcdTimeout)
 		defer cancel()
 		if err := health.Publish(ctx, s.etcd, h); err != nil {
 			s.log.Debug("cannot publish the installation's health", "err", err) // readers report that it is old

@@ -8,7 +8,9 @@ import (
 	"github.com/redoubtdb/redoubt/control/agent"
 	"github.com/redoubtdb/redoubt/internal/server/home"
 	"github.com/redoubtdb/redoubt/internal/server/peer"
+	"github.com/redoubtdb/redoubt/internal/server/process"
 	"github.com/redoubtdb/redoubt/internal/server/roster"
+	"github.com/redoubtdb/redoubt/internal/server/timing"
 )
 
 // moveAdvice is for a machine that may have lost its address.
@@ -21,7 +23,7 @@ func checkMove(ctx context.Context, dir home.Dir, from roster.Machine, to home.S
 	}
 	peers := peer.NewClient(dir)
 	defer peers.Close()
-	ctx, cancel := context.WithTimeout(ctx, changeTimeout)
+	ctx, cancel := context.WithTimeout(ctx, timing.ChangeTimeout)
 	defer cancel()
 	if _, err := peer.Status.Call(ctx, peers, from, peer.None{}); err == nil {
 		return roster.Refusef("server %s is running at %s, so %s is a copy of its directory. To add this machine, move the copy away and use --join", from.Name, from.At(from.EtcdPort), dir)
@@ -36,7 +38,7 @@ func (s *supervisor) recordAddress(ctx context.Context, v roster.View) (roster.V
 		return v, fmt.Errorf("server %s has moved to %s since this directory was in use. If it no longer runs there, run `redoubt server remove %[1]s` on "+
 			"another server. To use this machine, %[3]s", record.Name, record.At(record.EtcdPort), fmt.Sprintf(rejoinAdvice, s.dir))
 	}
-	ctx, cancel := context.WithTimeout(ctx, changeTimeout)
+	ctx, cancel := context.WithTimeout(ctx, timing.ChangeTimeout)
 	defer cancel()
 	v, err := roster.Move(ctx, s.etcd, s.self)
 	if err != nil {
@@ -52,7 +54,7 @@ func (s *supervisor) finishMove() error {
 		return nil
 	}
 	s.services.stop()
-	if err := agent.StopAll(s.dir.Path(home.Agent), stopTimeout); err != nil {
+	if err := agent.StopAll(s.dir.Path(home.Agent), process.StopTimeout); err != nil {
 		return err
 	}
 	s.log.Info("changed the server's address", "address", s.self.Address)

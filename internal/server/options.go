@@ -14,13 +14,15 @@ import (
 	"github.com/redoubtdb/redoubt/control/wire"
 	"github.com/redoubtdb/redoubt/internal/server/home"
 	"github.com/redoubtdb/redoubt/internal/server/peer"
+	"github.com/redoubtdb/redoubt/internal/server/process"
 	"github.com/redoubtdb/redoubt/internal/server/roster"
+	"github.com/redoubtdb/redoubt/internal/server/timing"
 )
 
 // optionFlags returns the flags that the installation's options give to the agent or the control plane.
-func (s *services) optionFlags(process string, o home.Options) map[string]string {
+func (s *services) optionFlags(child string, o home.Options) map[string]string {
 	flags, stores := o.Only(home.AuditOptions), o.MirrorStores(s.cfg.PeerStores)
-	if process == controlProcess {
+	if child == process.Control {
 		maps.Copy(flags, o.Only(home.ControlOptions))
 		if !slices.Equal(stores, s.cfg.PeerStores) {
 			flags["mirror-store"] = strings.Join(stores, ",")
@@ -38,7 +40,7 @@ func (s *services) optionFlags(process string, o home.Options) map[string]string
 
 func (s *supervisor) handleOptions(server *peer.Server) {
 	peer.TryOptions.Handle(server, func(ctx context.Context, trial peer.OptionsTrial) (peer.None, error) {
-		ctx, cancel := context.WithTimeout(ctx, 2*changeTimeout)
+		ctx, cancel := context.WithTimeout(ctx, 2*timing.ChangeTimeout)
 		defer cancel()
 		return peer.None{}, s.cfg.TryOptions(ctx, s.state(), trial)
 	})

@@ -14,7 +14,9 @@ import (
 	"github.com/redoubtdb/redoubt/control/fleet"
 	"github.com/redoubtdb/redoubt/internal/server/home"
 	"github.com/redoubtdb/redoubt/internal/server/peer"
+	"github.com/redoubtdb/redoubt/internal/server/process"
 	"github.com/redoubtdb/redoubt/internal/server/roster"
+	"github.com/redoubtdb/redoubt/internal/server/timing"
 )
 
 // preflightTimeout covers a server's requests to the bucket, and the start of a program on a busy machine.
@@ -96,12 +98,12 @@ func (s *supervisor) answerPreflight(ctx context.Context, p peer.Proposal) (o pe
 	if _, shares := next.SharedKey(); sameBucketAccess(was, shared) && (!shares || reflect.DeepEqual(next.AccessKey, present.AccessKey)) {
 		return o, nil
 	}
-	limited, cancel := context.WithTimeout(ctx, 2*changeTimeout)
+	limited, cancel := context.WithTimeout(ctx, 2*timing.ChangeTimeout)
 	defer cancel()
 	if err = s.withBucketOf(limited, next, nil); err == nil {
 		return o, nil
 	}
-	limited, cancel = context.WithTimeout(ctx, changeTimeout)
+	limited, cancel = context.WithTimeout(ctx, timing.ChangeTimeout)
 	defer cancel()
 	if s.readBucket(limited) != nil {
 		o.NoBucket, err = err.Error(), nil
@@ -117,10 +119,10 @@ func sameBucketAccess(a, b home.Shared) bool {
 // checkStart asks the installed program whether it would start in this server's place, with a revision's settings.
 // Only that program knows which keys its files may have. If it is too old to answer, this version does.
 func (s *supervisor) checkStart(ctx context.Context, settings map[string]string) error {
-	if err := command(ctx, s.cfg.Program, []string{"server", "ls", "--help"}).Run(); err != nil {
+	if err := process.Command(ctx, s.cfg.Program, []string{"server", "ls", "--help"}).Run(); err != nil {
 		return roster.Refusef("the installed program %s cannot run a server: %v", s.cfg.Program, err)
 	}
-	limited, cancel := context.WithTimeout(ctx, etcdTimeout)
+	limited, cancel := context.WithTimeout(ctx, timing.EtcdTimeout)
 	defer cancel()
 	nodes, _ := fleet.Open(s.etcd, fleet.Options{}).Assignments(limited, s.self.Name) // otherwise a sample node is checked
 	nodes = slices.DeleteFunc(nodes, func(a fleet.Assignment) bool { return a.Goal != fleet.Run })
@@ -129,7 +131,7 @@ func (s *supervisor) checkStart(ctx context.Context, settings map[string]string)
 		return err
 	}
 	for _, program := range []string{s.cfg.Program, s.engines.own()} {
-		cmd := command(ctx, program, []string{"server", CheckStartCommand})
+		cmd := process.Command(ctx, program, []string{"server", CheckStartCommand})
 		cmd.Env, cmd.Stdin = append([]string{}, s.cfg.OwnEnv...), bytes.NewReader(question)
 		var verdict StartVerdict
 		out, failed := cmd.Output()

@@ -10,6 +10,7 @@ import (
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/base/backoff"
 	"github.com/redoubtdb/redoubt/internal/server/rolemove"
+	"github.com/redoubtdb/redoubt/internal/server/timing"
 	"github.com/redoubtdb/redoubt/node"
 )
 
@@ -51,7 +52,7 @@ func (r primaryReview) run(ctx context.Context) error {
 
 // gather runs a trial. The epoch is 0 unless this machine has a replica, and one term has lasted throughout.
 func (r primaryReview) gather(ctx context.Context) (_ rolemove.ShardFacts, epoch int64, _ error) {
-	ctx, cancel := context.WithTimeout(ctx, trialTime+2*etcdTimeout) // older evidence is worthless
+	ctx, cancel := context.WithTimeout(ctx, trialTime+2*timing.EtcdTimeout) // older evidence is worthless
 	defer cancel()
 	before, epoch, err := r.read(ctx)
 	if epoch == 0 || !slices.ContainsFunc(before.Replicas, func(n rolemove.Node) bool { return n.Machine == r.self }) {
@@ -92,11 +93,11 @@ func (r primaryReview) read(ctx context.Context) (f rolemove.ShardFacts, epoch i
 // failOver returns the new primary once the old process has stepped down. A dead primary accepts no connections
 // either, but its replacement is no move.
 func (r primaryReview) failOver(ctx context.Context, from rolemove.Node, to string, epoch int64) (rolemove.Node, error) {
-	ctx, cancel := context.WithTimeoutCause(ctx, changeTimeout, errors.New("it has refused, or has failed altogether"))
+	ctx, cancel := context.WithTimeoutCause(ctx, timing.ChangeTimeout, errors.New("it has refused, or has failed altogether"))
 	defer cancel()
 	steppedDown := func(n rolemove.Node) bool { return n.ID == from.ID && n.Key == from.Key && n.Role != from.Role }
 	err := r.fence.RequestHandover(ctx, etcdfence.Handover{To: to, Epoch: epoch, Cause: etcdfence.CauseMaintenance, Unfit: from.ID})
-	for ; err == nil; err = backoff.Sleep(ctx, fastTick) {
+	for ; err == nil; err = backoff.Sleep(ctx, timing.FastTick) {
 		if f, now, _ := r.read(ctx); now > epoch && slices.ContainsFunc(f.Replicas, steppedDown) {
 			return f.Primary, nil
 		}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/server/rolemove"
+	"github.com/redoubtdb/redoubt/internal/server/timing"
 	"github.com/redoubtdb/redoubt/internal/test/bubble"
 	"github.com/redoubtdb/redoubt/internal/test/sim"
 	"github.com/redoubtdb/redoubt/node"
@@ -64,7 +65,7 @@ func TestReviewOfAnUnreachablePrimary(t *testing.T) {
 						}
 					})
 				}
-				if time.Sleep(trialTime - fastTick); c.dies {
+				if time.Sleep(trialTime - timing.FastTick); c.dies {
 					first.Kill()
 				} else if c.leaves {
 					if err := s.Fence.RequestHandover(t.Context(), etcdfence.Handover{}); err != nil {

@@ -11,6 +11,7 @@ import (
 	"github.com/redoubtdb/redoubt/internal/server/peer"
 	"github.com/redoubtdb/redoubt/internal/server/rolemove"
 	"github.com/redoubtdb/redoubt/internal/server/roster"
+	"github.com/redoubtdb/redoubt/internal/server/timing"
 )
 
 // Unreachable returns the check that precedes a planned failover on a server. It returns the evidence that most machines
@@ -35,7 +36,7 @@ func Unreachable(dir home.Dir) func(context.Context, etcdfence.NodeInfo) string 
 func pollWitnesses(ctx context.Context, machines []roster.Machine, port string, ask func(context.Context, roster.Machine) rolemove.Result) string {
 	var asking sync.WaitGroup
 	defer asking.Wait()
-	ctx, cancel := context.WithTimeout(ctx, trialTime+tick)
+	ctx, cancel := context.WithTimeout(ctx, trialTime+timing.Tick)
 	defer cancel()
 	reportOf := func(m roster.Machine, r rolemove.Result) rolemove.Report {
 		return rolemove.Report{Machine: m.Name, Paths: rolemove.Paths{Ports: map[string]rolemove.Result{port: r}}}

@@ -128,7 +128,7 @@ func (s *supervisor) resetEtcd(ctx context.Context, force bool) error {
 	}
 	s.log.Warn("replacing the lost etcd", "generation", record.Generation)
 	s.services.stop()
-	s.member.stop()
+	s.member.Stop()
 	machines := slices.DeleteFunc(slices.Clone(known.Machines), func(m roster.Machine) bool { return m.ID != s.self.ID && m.RaftURL() == s.self.RaftURL() })
 	for i := range machines {
 		machines[i].Removing = false // a removal would stop nodes

@@ -11,6 +11,7 @@ import (
 
 	"github.com/redoubtdb/redoubt/internal/base/backoff"
 	"github.com/redoubtdb/redoubt/internal/server/roster"
+	"github.com/redoubtdb/redoubt/internal/server/timing"
 )
 
 // Remove removes a server, unless that would break the quorum. Without force, it first waits until the server runs no
@@ -80,7 +81,7 @@ func (in *Installation) beginRemoval(ctx context.Context, d departure) error {
 }
 
 func (in *Installation) awaitRemoval(ctx context.Context, m roster.Machine) error {
-	return retry(ctx, readyTimeout, in.Progress, func(ctx context.Context) error {
+	return timing.Retry(ctx, readyTimeout, in.Progress, func(ctx context.Context) error {
 		v, quorum := in.view(ctx)
 		if _, listed := v.ByID(m.ID); quorum && !listed {
 			return nil

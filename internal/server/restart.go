@@ -9,6 +9,7 @@ import (
 	"github.com/redoubtdb/redoubt/internal/base/backoff"
 	"github.com/redoubtdb/redoubt/internal/server/peer"
 	"github.com/redoubtdb/redoubt/internal/server/roster"
+	"github.com/redoubtdb/redoubt/internal/server/timing"
 	"github.com/redoubtdb/redoubt/internal/telemetry/condition"
 )
 
@@ -17,13 +18,13 @@ const restartSettles = 5 * time.Second
 
 // announce tells the health check that a machine's absence is planned.
 func announce(ctx context.Context, etcd *clientv3.Client, m roster.Machine, t roster.Transition) {
-	ctx, cancel := context.WithTimeout(ctx, etcdTimeout)
+	ctx, cancel := context.WithTimeout(ctx, timing.EtcdTimeout)
 	defer cancel()
 	_ = roster.BeginTransition(ctx, etcd, m, t, condition.ServerRestartTime) // otherwise the absence is reported
 }
 
 func withdraw(ctx context.Context, etcd clientv3.KV, m roster.Machine) {
-	ctx, cancel := context.WithTimeout(ctx, etcdTimeout)
+	ctx, cancel := context.WithTimeout(ctx, timing.EtcdTimeout)
 	defer cancel()
 	_ = roster.FinishTransition(ctx, etcd, m) // otherwise it expires
 }
@@ -57,7 +58,7 @@ func (in *Installation) requestRestart(ctx context.Context, m roster.Machine, st
 // finishRestart withdraws any announcement once the machine is ready, so that its next failure shows at once.
 func (s *supervisor) finishRestart(ctx context.Context) {
 	for s.status.Load().Problem != "" {
-		if backoff.Sleep(ctx, fastTick) != nil {
+		if backoff.Sleep(ctx, timing.FastTick) != nil {
 			return
 		}
 	}
@@ -70,7 +71,7 @@ func (s *supervisor) finishRestart(ctx context.Context) {
 // that is stopping.
 func readTransitions(ctx context.Context, etcd clientv3.KV) map[string]roster.Transition {
 	for range 2 {
-		attempt, cancel := context.WithTimeout(ctx, etcdTimeout/2)
+		attempt, cancel := context.WithTimeout(ctx, timing.EtcdTimeout/2)
 		all, err := roster.Transitions(attempt, etcd)
 		if cancel(); err == nil {
 			return all

@@ -15,6 +15,7 @@ import (
 	"github.com/redoubtdb/redoubt/internal/server/home"
 	"github.com/redoubtdb/redoubt/internal/server/peer"
 	"github.com/redoubtdb/redoubt/internal/server/roster"
+	"github.com/redoubtdb/redoubt/internal/server/timing"
 	"github.com/redoubtdb/redoubt/internal/telemetry/audit"
 )
 
@@ -101,7 +102,7 @@ func (s *supervisor) handleRevisions(server *peer.Server) {
 
 // catchUp adopts another machine's revision, if that is newer.
 func (s *supervisor) catchUp(ctx context.Context, from roster.Machine) error {
-	ctx, cancel := context.WithTimeout(ctx, changeTimeout)
+	ctx, cancel := context.WithTimeout(ctx, timing.ChangeTimeout)
 	defer cancel()
 	next, err := peer.Revision.Call(ctx, s.peers, from, peer.None{})
 	if err != nil {
@@ -154,7 +155,7 @@ func install(dir home.Dir, state home.State, secrets home.Secrets, clock *wallcl
 // followRevisions runs until ctx ends. It needs no quorum, because a recovery may depend on new access keys.
 func (s *supervisor) followRevisions(ctx context.Context) {
 	nodesChecked := false
-	for pause := tick; backoff.Sleep(ctx, pause) == nil; {
+	for pause := timing.Tick; backoff.Sleep(ctx, pause) == nil; {
 		status := s.status.Load()
 		survey, _ := s.peers.Survey(ctx, status.View)
 		if from, newest := survey.NewestSettings(); newest > status.Settings.Revision {
@@ -162,7 +163,7 @@ func (s *supervisor) followRevisions(ctx context.Context) {
 				s.log.Warn("cannot adopt the installation's new settings", "err", err)
 			}
 		}
-		limited, cancel := context.WithTimeout(ctx, etcdTimeout)
+		limited, cancel := context.WithTimeout(ctx, timing.EtcdTimeout)
 		if !status.Quorum {
 			_ = s.compareCAs(limited) // search reports the result
 		} else if !nodesChecked && status.Settings.Revision > 0 {
@@ -175,7 +176,7 @@ func (s *supervisor) followRevisions(ctx context.Context) {
 		if cancel(); !s.revision.staleNodes.Load() {
 			pause = revisionsEvery
 		} else {
-			pause = tick // so that the request for a restart ends with it
+			pause = timing.Tick // so that the request for a restart ends with it
 		}
 	}
 }

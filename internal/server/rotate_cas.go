@@ -11,6 +11,7 @@ import (
 	"github.com/redoubtdb/redoubt/internal/etcd/etcdset"
 	"github.com/redoubtdb/redoubt/internal/server/home"
 	"github.com/redoubtdb/redoubt/internal/server/roster"
+	"github.com/redoubtdb/redoubt/internal/server/timing"
 )
 
 // trustCAAction is the audit action of the step that creates CAs.
@@ -109,8 +110,8 @@ func (in *Installation) awaitNodeCertificates(ctx context.Context, signer home.A
 	if err != nil {
 		return err
 	}
-	return retry(ctx, clusterTimeout, in.Progress, func(ctx context.Context) error {
-		ctx, cancel := context.WithTimeout(ctx, changeTimeout)
+	return timing.Retry(ctx, clusterTimeout, in.Progress, func(ctx context.Context) error {
+		ctx, cancel := context.WithTimeout(ctx, timing.ChangeTimeout)
 		defer cancel()
 		all, err := fleet.Open(in.etcd, fleet.Options{}).Overview(ctx)
 		if err != nil {

@@ -12,6 +12,7 @@ import (
 	"github.com/redoubtdb/redoubt/internal/server/founding"
 	"github.com/redoubtdb/redoubt/internal/server/home"
 	"github.com/redoubtdb/redoubt/internal/server/roster"
+	"github.com/redoubtdb/redoubt/internal/server/timing"
 )
 
 // rejoinAdvice takes the server's directory.
@@ -63,7 +64,7 @@ func newestView(self roster.Machine, s roster.Survey, beats founding.Heartbeats)
 // returns an error until one of them has answered. A plain restart needs neither, so it works in an outage of S3.
 func (s *supervisor) vet(ctx context.Context) error {
 	hints, noBucket := s.hints.get()
-	if noBucket != nil && time.Since(s.started) < etcdTimeout {
+	if noBucket != nil && time.Since(s.started) < timing.EtcdTimeout {
 		return errStarting
 	}
 	survey, _ := s.locate(ctx, s.state().View, hints)

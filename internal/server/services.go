@@ -18,7 +18,10 @@ import (
 	"github.com/redoubtdb/redoubt/control/fleet"
 	"github.com/redoubtdb/redoubt/internal/etcd/etcdwatch"
 	"github.com/redoubtdb/redoubt/internal/server/home"
+	"github.com/redoubtdb/redoubt/internal/server/login"
+	"github.com/redoubtdb/redoubt/internal/server/process"
 	"github.com/redoubtdb/redoubt/internal/server/roster"
+	"github.com/redoubtdb/redoubt/internal/server/timing"
 	"github.com/redoubtdb/redoubt/node"
 )
 
@@ -26,32 +29,32 @@ import (
 type services struct {
 	cfg            Config
 	etcd           *clientv3.Client
-	agent, control *process
+	agent, control *process.Child
 	// The start times of the agent that has registered, and of the control plane that has answered.
 	registered, answered time.Time
 
 	tokens *etcdwatch.Flag
-	login  string // the saved API token, as of the last successful ensureLogin
+	login  string // the saved API token, as of the last successful login.Ensure
 }
 
 func (s *services) stop() {
 	var both sync.WaitGroup
-	both.Go(s.control.stop)
-	s.agent.stop()
+	both.Go(s.control.Stop)
+	s.agent.Stop()
 	both.Wait()
 }
 
 // tend starts the services, and returns an error until they work. During a recovery, no control plane runs.
 func (s *services) tend(ctx context.Context, state home.State) error {
-	if !s.agent.running() { // the arguments take a dozen files to compute
-		s.agent.ensure(s.agentArgs(state))
+	if !s.agent.Running() { // the arguments take a dozen files to compute
+		s.agent.Ensure(s.agentArgs(state))
 	}
 	if state.View.Recovering {
-		s.control.stop()
+		s.control.Stop()
 		return s.checkAgent(ctx, state.Self)
 	}
-	if !s.control.running() {
-		s.control.ensure(s.controlArgs(state))
+	if !s.control.Running() {
+		s.control.Ensure(s.controlArgs(state))
 	}
 	return cmp.Or(s.checkAgent(ctx, state.Self), s.checkControl(ctx, state))
 }
@@ -103,25 +106,25 @@ func (s *services) controlArgs(state home.State) []string {
 }
 
 func (s *services) checkAgent(ctx context.Context, self roster.Machine) error {
-	ctx, cancel := context.WithTimeout(ctx, etcdTimeout)
+	ctx, cancel := context.WithTimeout(ctx, timing.EtcdTimeout)
 	defer cancel()
-	if s.agent.running() && s.registered.Equal(s.agent.started) {
+	if s.agent.Running() && s.registered.Equal(s.agent.Started) {
 		return nil
 	}
 	all, err := fleet.Open(s.etcd, fleet.Options{}).Overview(ctx)
-	if host := all.Hosts[self.Name]; err != nil || !s.agent.running() || host.Started.Before(s.agent.started) || host.FirstEndpointPort == 0 {
+	if host := all.Hosts[self.Name]; err != nil || !s.agent.Running() || host.Started.Before(s.agent.Started) || host.FirstEndpointPort == 0 {
 		return errors.New("waiting for its agent and relay")
 	}
-	s.registered = s.agent.started
+	s.registered = s.agent.Started
 	return nil
 }
 
 func (s *services) checkControl(ctx context.Context, state home.State) error {
-	ctx, cancel := context.WithTimeout(ctx, etcdTimeout)
+	ctx, cancel := context.WithTimeout(ctx, timing.EtcdTimeout)
 	defer cancel()
-	answered := s.control.running() && s.answered.Equal(s.control.started)
+	answered := s.control.Running() && s.answered.Equal(s.control.Started)
 	if saved, err := s.cfg.Dir.APIToken(); s.tokens.Take() || !answered || err != nil || saved != s.login {
-		if err := ensureLogin(ctx, s.etcd, s.cfg.Dir, state.Self); err != nil {
+		if err := login.Ensure(ctx, s.etcd, s.cfg.Dir, state.Self); err != nil {
 			s.tokens.Raise()
 			return fmt.Errorf("cannot create its API token: %w", err)
 		}
@@ -130,7 +133,7 @@ func (s *services) checkControl(ctx context.Context, state home.State) error {
 	if answered {
 		return nil
 	}
-	api, err := openAPI(s.cfg.Dir, state)
+	api, err := login.OpenAPI(s.cfg.Dir, state)
 	if err != nil {
 		return err
 	}
@@ -145,9 +148,9 @@ func (s *services) checkControl(ctx context.Context, state home.State) error {
 		return fmt.Errorf("waiting for its control plane: %w", err)
 	}
 	// A recovery may have restored the token of a machine that is gone.
-	if err := revokeLogins(ctx, s.etcd, roster.Machine{}); err != nil {
+	if err := login.Revoke(ctx, s.etcd, roster.Machine{}); err != nil {
 		return err
 	}
-	s.answered = s.control.started
+	s.answered = s.control.Started
 	return nil
 }

@@ -17,8 +17,10 @@ import (
 	"github.com/redoubtdb/redoubt/control/store"
 	"github.com/redoubtdb/redoubt/control/wire"
 	"github.com/redoubtdb/redoubt/internal/server/home"
+	"github.com/redoubtdb/redoubt/internal/server/login"
 	"github.com/redoubtdb/redoubt/internal/server/peer"
 	"github.com/redoubtdb/redoubt/internal/server/roster"
+	"github.com/redoubtdb/redoubt/internal/server/timing"
 	"github.com/redoubtdb/redoubt/internal/telemetry/audit"
 )
 
@@ -123,7 +125,7 @@ func (in *Installation) amend(ctx context.Context, a peer.Amendment) error {
 
 // audit records a change that this command has made in etcd.
 func (in *Installation) audit(ctx context.Context, action, resource string) {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), etcdTimeout)
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), timing.EtcdTimeout)
 	defer cancel()
 	_, err := peer.Audit.Call(ctx, in.peers, in.State.Self, audit.Event{Action: action, Actor: in.Actor, Resource: resource})
 	if err != nil && !errors.Is(err, peer.ErrUnknownRoute) {
@@ -157,7 +159,7 @@ func mayRestart(s roster.Survey, quorum bool) error {
 
 // distribute waits until check accepts a survey in which all running servers report the same revision, and returns that.
 func (in *Installation) distribute(ctx context.Context, check func(s roster.Survey, quorum bool) error) (s roster.Survey, secrets home.Secrets, err error) {
-	err = retry(ctx, settleTimeout, in.Progress, func(ctx context.Context) (err error) {
+	err = timing.Retry(ctx, settleTimeout, in.Progress, func(ctx context.Context) (err error) {
 		var quorum bool
 		s, quorum = in.Survey(ctx)
 		from, newest := s.NewestSettings()
@@ -233,7 +235,7 @@ func (in *Installation) awaitUpdated(ctx context.Context, s roster.Survey) error
 		if _, err := in.await(ctx, m, time.Time{}); err != nil {
 			return err
 		}
-		if err := retry(ctx, readyTimeout, in.Progress, func(ctx context.Context) error {
+		if err := timing.Retry(ctx, readyTimeout, in.Progress, func(ctx context.Context) error {
 			switch v, err := peer.Vitals.Call(ctx, in.peers, m, peer.None{}); {
 			case err != nil:
 				return err
@@ -252,8 +254,8 @@ func (in *Installation) awaitUpdated(ctx context.Context, s roster.Survey) error
 
 func (in *Installation) restartStaleClusters(ctx context.Context, s roster.Survey) (deferred []string, _ error) {
 	var stale []string
-	if err := retry(ctx, readyTimeout, in.Progress, func(ctx context.Context) error {
-		ctx, cancel := context.WithTimeout(ctx, etcdTimeout)
+	if err := timing.Retry(ctx, readyTimeout, in.Progress, func(ctx context.Context) error {
+		ctx, cancel := context.WithTimeout(ctx, timing.EtcdTimeout)
 		defer cancel()
 		all, err := fleet.Open(in.etcd, fleet.Options{}).Overview(ctx)
 		for _, m := range s.Machines {
@@ -289,7 +291,7 @@ func (in *Installation) restartStaleClusters(ctx context.Context, s roster.Surve
 }
 
 func (in *Installation) restartCluster(ctx context.Context, name string) error {
-	api, err := openAPI(in.Dir, in.State)
+	api, err := login.OpenAPI(in.Dir, in.State)
 	if err != nil {
 		return err
 	}
@@ -311,10 +313,10 @@ func (in *Installation) restartCluster(ctx context.Context, name string) error {
 
 // awaitClusters waits until check accepts every cluster that is not being deleted.
 func (in *Installation) awaitClusters(ctx context.Context, check func(context.Context, wire.Resource[spec.Cluster]) error) error {
-	return retry(ctx, clusterTimeout, in.Progress, func(ctx context.Context) error {
+	return timing.Retry(ctx, clusterTimeout, in.Progress, func(ctx context.Context) error {
 		all, err := in.liveClusters(ctx)
 		for _, c := range all {
-			limited, cancel := context.WithTimeout(ctx, changeTimeout)
+			limited, cancel := context.WithTimeout(ctx, timing.ChangeTimeout)
 			err := check(limited, c)
 			if cancel(); err != nil {
 				return fmt.Errorf("cluster %s: %w", c.Spec.Name, err)
@@ -326,7 +328,7 @@ func (in *Installation) awaitClusters(ctx context.Context, check func(context.Co
 
 // liveClusters omits those that are being deleted, or whose creation has failed.
 func (in *Installation) liveClusters(ctx context.Context) (all []wire.Resource[spec.Cluster], err error) {
-	ctx, cancel := context.WithTimeout(ctx, changeTimeout)
+	ctx, cancel := context.WithTimeout(ctx, timing.ChangeTimeout)
 	defer cancel()
 	if in.resources == nil {
 		if in.resources, err = store.Open(ctx, in.etcd, store.Options{}); err != nil {

@@ -19,6 +19,7 @@ import (
 	"github.com/redoubtdb/redoubt/internal/server/member"
 	"github.com/redoubtdb/redoubt/internal/server/peer"
 	"github.com/redoubtdb/redoubt/internal/server/roster"
+	"github.com/redoubtdb/redoubt/internal/server/timing"
 	"github.com/redoubtdb/redoubt/node"
 )
 
@@ -164,7 +165,7 @@ func (s *setup) identify(ctx context.Context) (err error) {
 func (s *setup) join(ctx context.Context) error {
 	var w peer.Welcome
 	report := func(why string) { s.log.Warn("cannot join yet; retrying", "timeout", joinTimeout, "why", why) }
-	if err := retry(ctx, joinTimeout, report, func(ctx context.Context) (err error) {
+	if err := timing.Retry(ctx, joinTimeout, report, func(ctx context.Context) (err error) {
 		if err := s.checkClockForJoin(ctx); err != nil {
 			return err
 		}

@@ -13,6 +13,7 @@ import (
 	"github.com/redoubtdb/redoubt/internal/server/founding"
 	"github.com/redoubtdb/redoubt/internal/server/home"
 	"github.com/redoubtdb/redoubt/internal/server/roster"
+	"github.com/redoubtdb/redoubt/internal/server/timing"
 )
 
 // CheckStartCommand is the subcommand of `redoubt server` that reads a StartCheck and prints a StartVerdict, as JSON.
@@ -52,7 +53,7 @@ func (c StartCheck) Rehearse(ctx context.Context, dir home.Dir, r Request) (was,
 		return was, next, err
 	}
 	if !sameBucketAccess(secrets.Amend(was.Shared), next.Shared) { // the machine's own flags have changed
-		ctx, cancel := context.WithTimeout(ctx, changeTimeout)
+		ctx, cancel := context.WithTimeout(ctx, timing.ChangeTimeout)
 		defer cancel()
 		err = withBucket(ctx, dir, next, secrets, func(founding.Bucket, *founding.Record) error { return nil })
 	}

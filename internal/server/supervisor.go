@@ -26,26 +26,19 @@ import (
 	"github.com/redoubtdb/redoubt/internal/health/probe"
 	"github.com/redoubtdb/redoubt/internal/server/founding"
 	"github.com/redoubtdb/redoubt/internal/server/home"
+	"github.com/redoubtdb/redoubt/internal/server/login"
 	"github.com/redoubtdb/redoubt/internal/server/member"
 	"github.com/redoubtdb/redoubt/internal/server/peer"
+	"github.com/redoubtdb/redoubt/internal/server/process"
 	"github.com/redoubtdb/redoubt/internal/server/rolemove"
 	"github.com/redoubtdb/redoubt/internal/server/roster"
+	"github.com/redoubtdb/redoubt/internal/server/timing"
 	"github.com/redoubtdb/redoubt/internal/telemetry/audit"
 	"github.com/redoubtdb/redoubt/node"
 	"github.com/redoubtdb/redoubt/s3segments"
 )
 
 const (
-	// A supervisor checks its machine every tick, and more often while that is not ready.
-	tick     = time.Second
-	fastTick = 300 * time.Millisecond
-	// etcdTimeout bounds one request to etcd, and changeTimeout a change that takes several, or a request to the bucket.
-	etcdTimeout   = 3 * time.Second
-	changeTimeout = 15 * time.Second
-
-	etcdProcess    = "etcd"
-	controlProcess = "control"
-
 	stoppingProblem = "stopping" // the problem of a machine that shuts down
 
 	noBucketAdvice = "cannot read the bucket (the service takes credentials from /etc/redoubt/env, and any proxy too)"
@@ -116,7 +109,7 @@ type supervisor struct {
 
 	mu       sync.Mutex // held during a check; guards what follows, and saving the state
 	secrets  home.Secrets
-	member   *process
+	member   *process.Child
 	services services
 	expiry   time.Time         // of the certificates
 	renewed  time.Time         // when they were last checked
@@ -162,17 +155,17 @@ func Run(ctx context.Context, cfg Config) (err error) {
 		return err
 	}
 	defer s.local.Close()
-	child := func(name string) *process {
-		return &process{name: name, program: s.engines.own(), dir: s.dir, output: cfg.Output, log: s.log}
+	child := func(name string) *process.Child {
+		return &process.Child{Name: name, Program: s.engines.own(), Dir: s.dir, Output: cfg.Output, Log: s.log}
 	}
-	s.member, s.services = child(etcdProcess), services{cfg: cfg, etcd: s.etcd, agent: child("agent"), control: child(controlProcess)}
+	s.member, s.services = child(process.Etcd), services{cfg: cfg, etcd: s.etcd, agent: child("agent"), control: child(process.Control)}
 	return s.run(ctx)
 }
 
 func (s *supervisor) run(ctx context.Context) error {
 	ctx, s.exit = context.WithCancelCause(ctx)
 	defer s.exit(nil)
-	defer s.member.stop()
+	defer s.member.Stop()
 	if err := s.renewAtStart(ctx); err != nil {
 		return err
 	}
@@ -186,15 +179,15 @@ func (s *supervisor) run(ctx context.Context) error {
 	defer stopListening()
 	var background sync.WaitGroup
 	c := s.coordinator()
-	background.Go(func() { s.repeat(ctx, tick/2, "cannot change etcd's members yet", c.memberChanger(s.survey)) })
-	background.Go(func() { s.repeat(ctx, 2*tick, "cannot reclaim space in etcd", c.spaceReclaimer()) })
+	background.Go(func() { s.repeat(ctx, timing.Tick/2, "cannot change etcd's members yet", c.memberChanger(s.survey)) })
+	background.Go(func() { s.repeat(ctx, 2*timing.Tick, "cannot reclaim space in etcd", c.spaceReclaimer()) })
 	background.Go(func() {
-		s.repeat(ctx, tick, "cannot write the heartbeat to the bucket", c.heartbeat(s.meter.noteHeartbeat))
+		s.repeat(ctx, timing.Tick, "cannot write the heartbeat to the bucket", c.heartbeat(s.meter.noteHeartbeat))
 	})
-	background.Go(func() { s.repeat(ctx, 2*tick, "cannot record the age of etcd's data", s.exchangeClocks) })
+	background.Go(func() { s.repeat(ctx, 2*timing.Tick, "cannot record the age of etcd's data", s.exchangeClocks) })
 	background.Go(func() { s.repeat(ctx, recordsEvery, "cannot check the installation's record", s.keepRecords) })
 	background.Go(func() { s.hints.run(ctx, s.state(), func() bool { return s.status.Load().Quorum }) })
-	background.Go(func() { s.repeat(ctx, 3*tick, "cannot update the clusters' engines", s.tendEngines) })
+	background.Go(func() { s.repeat(ctx, 3*timing.Tick, "cannot update the clusters' engines", s.tendEngines) })
 	background.Go(func() { c.watchLeadership(ctx, func() roster.View { return s.state().View }, &s.moves) })
 	background.Go(func() { s.reportSuspects(ctx) })
 	background.Go(func() { s.reviewSuspects(ctx) })
@@ -203,9 +196,9 @@ func (s *supervisor) run(ctx context.Context) error {
 	background.Go(func() { s.witnesses.watch(ctx, s.log) })
 	background.Go(func() { s.finishRestart(ctx) })
 	background.Go(func() { s.followRevisions(ctx) })
-	s.services.tokens = etcdwatch.NewFlag(ctx, s.etcd, tokensPrefix)
+	s.services.tokens = etcdwatch.NewFlag(ctx, s.etcd, login.TokensPrefix)
 	defer s.services.tokens.Close()
-	for pause := fastTick; backoff.Sleep(ctx, pause) == nil; {
+	for pause := timing.FastTick; backoff.Sleep(ctx, pause) == nil; {
 		var status roster.Status
 		s.mu.Lock()
 		problem := s.check(ctx, &status)
@@ -213,8 +206,8 @@ func (s *supervisor) run(ctx context.Context) error {
 			s.publish(status, problem)
 		}
 		s.mu.Unlock()
-		if pause = cadence.Until(tick); problem != nil {
-			pause = fastTick
+		if pause = cadence.Until(timing.Tick); problem != nil {
+			pause = timing.FastTick
 		}
 	}
 	background.Wait()
@@ -328,7 +321,7 @@ func (s *supervisor) replaceRelay() error {
 		return nil
 	}
 	s.services.stop()
-	if err := agent.StopRelay(s.dir.Path(home.Agent), stopTimeout); err != nil {
+	if err := agent.StopRelay(s.dir.Path(home.Agent), process.StopTimeout); err != nil {
 		return err
 	}
 	return s.update(func(next *home.State) { next.Relay = want })
@@ -338,7 +331,7 @@ func (s *supervisor) checkStore(ctx context.Context) error {
 	if s.state().StoreChecked {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, changeTimeout)
+	ctx, cancel := context.WithTimeout(ctx, timing.ChangeTimeout)
 	defer cancel()
 	if _, err := s.bucket.Latest(ctx); err != nil {
 		return fmt.Errorf("%s: %w", noBucketAdvice, err)

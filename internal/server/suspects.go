@@ -13,6 +13,7 @@ import (
 	"github.com/redoubtdb/redoubt/internal/server/peer"
 	"github.com/redoubtdb/redoubt/internal/server/rolemove"
 	"github.com/redoubtdb/redoubt/internal/server/roster"
+	"github.com/redoubtdb/redoubt/internal/server/timing"
 )
 
 // A machine that suspects a primary tells all machines, and those with a replica of that shard review it. So the
@@ -29,7 +30,7 @@ const (
 
 // reportSuspects complains of the primaries that this machine's prober suspects, until ctx ends.
 func (s *supervisor) reportSuspects(ctx context.Context) {
-	for told := map[rolemove.Shard]time.Time{}; cadence.Sleep(ctx, tick/2) == nil; {
+	for told := map[rolemove.Shard]time.Time{}; cadence.Sleep(ctx, timing.Tick/2) == nil; {
 		maps.DeleteFunc(told, func(_ rolemove.Shard, at time.Time) bool { return time.Since(at) >= complainEvery })
 		var suspects []rolemove.Shard
 		for cluster, numbers := range s.meter.prober.Suspects(suspectAfter) {
@@ -45,7 +46,7 @@ func (s *supervisor) reportSuspects(ctx context.Context) {
 
 // complainOfOwnShards is for a fault of this machine. The reviewers find out which of its nodes are primaries.
 func (s *supervisor) complainOfOwnShards(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, etcdTimeout)
+	ctx, cancel := context.WithTimeout(ctx, timing.EtcdTimeout)
 	defer cancel()
 	nodes, _ := fleet.Open(s.etcd, fleet.Options{}).Assignments(ctx, s.self.Name) // no failover is possible without etcd
 	var suspects []rolemove.Shard
@@ -59,7 +60,7 @@ func (s *supervisor) complain(ctx context.Context, suspects []rolemove.Shard) {
 	if len(suspects) == 0 || s.fitness().MovesOff {
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, tick)
+	ctx, cancel := context.WithTimeout(ctx, timing.Tick)
 	defer cancel()
 	var all sync.WaitGroup
 	for _, m := range s.stayingMachines() {
@@ -105,7 +106,7 @@ func (s *supervisor) reviewSuspects(ctx context.Context) {
 
 // machinesOfNodes returns the machine of each node that is meant to run. It is empty if etcd does not answer.
 func (s *supervisor) machinesOfNodes(ctx context.Context) map[string]string {
-	ctx, cancel := context.WithTimeout(ctx, etcdTimeout)
+	ctx, cancel := context.WithTimeout(ctx, timing.EtcdTimeout)
 	defer cancel()
 	all, _ := fleet.Open(s.etcd, fleet.Options{}).Overview(ctx)
 	machines := map[string]string{}

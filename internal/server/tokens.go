@@ -10,6 +10,7 @@ import (
 	"github.com/redoubtdb/redoubt/control/token"
 	"github.com/redoubtdb/redoubt/control/wire"
 	"github.com/redoubtdb/redoubt/internal/jobs/admin"
+	"github.com/redoubtdb/redoubt/internal/server/login"
 	"github.com/redoubtdb/redoubt/internal/server/roster"
 )
 
@@ -56,7 +57,7 @@ func (in *Installation) RotateTokens(ctx context.Context, everything bool) (kept
 		return 0, err
 	}
 	for _, t := range all {
-		if !everything && !strings.HasPrefix(t.CreatedBy, loginCreator) {
+		if !everything && !strings.HasPrefix(t.CreatedBy, login.Creator) {
 			kept++
 			continue
 		}

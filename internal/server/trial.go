@@ -10,6 +10,7 @@ import (
 	"github.com/redoubtdb/redoubt/internal/server/peer"
 	"github.com/redoubtdb/redoubt/internal/server/rolemove"
 	"github.com/redoubtdb/redoubt/internal/server/roster"
+	"github.com/redoubtdb/redoubt/internal/server/timing"
 )
 
 const (
@@ -94,7 +95,7 @@ func (s *supervisor) stayingMachines() []roster.Machine {
 
 // tryEverywhere runs a trial on all machines at once.
 func (s *supervisor) tryEverywhere(ctx context.Context, ports []string) []rolemove.Report {
-	return gatherReports(ctx, trialTime+tick, s.stayingMachines(), func(ctx context.Context, m roster.Machine) (rolemove.Report, error) {
+	return gatherReports(ctx, trialTime+timing.Tick, s.stayingMachines(), func(ctx context.Context, m roster.Machine) (rolemove.Report, error) {
 		return peer.Trial.Call(ctx, s.peers, m, ports)
 	})
 }

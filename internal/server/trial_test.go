@@ -12,6 +12,7 @@ import (
 
 	"github.com/redoubtdb/redoubt/internal/base/backoff"
 	"github.com/redoubtdb/redoubt/internal/server/rolemove"
+	"github.com/redoubtdb/redoubt/internal/server/timing"
 	"github.com/redoubtdb/redoubt/internal/test/bubble"
 )
 
@@ -60,7 +61,7 @@ func TestControlPlaneWithdrawsWhileItAloneLacksTheBucket(t *testing.T) {
 			return all
 		}
 		go b.watch(t.Context()) // the bubble waits for it
-		time.Sleep(measureEvery / 2)
+		time.Sleep(timing.MeasureEvery / 2)
 		for _, step := range []struct {
 			name                       string
 			cutOff                     int32
@@ -79,7 +80,7 @@ func TestControlPlaneWithdrawsWhileItAloneLacksTheBucket(t *testing.T) {
 		} {
 			cutOff.Store(step.cutOff)
 			held.Store(step.held)
-			time.Sleep(step.trials * measureEvery)
+			time.Sleep(step.trials * timing.MeasureEvery)
 			if complains, withdrawn := complained.Swap(false), b.withdrawn.Load() != nil; complains != step.complains || withdrawn != step.withdrawn {
 				t.Errorf("%s: complains: %v, withdrawn: %v", step.name, complains, withdrawn)
 			}

@@ -20,18 +20,15 @@ import (
 	"github.com/redoubtdb/redoubt/internal/server/home"
 	"github.com/redoubtdb/redoubt/internal/server/member"
 	"github.com/redoubtdb/redoubt/internal/server/peer"
+	"github.com/redoubtdb/redoubt/internal/server/process"
 	"github.com/redoubtdb/redoubt/internal/server/rolemove"
+	"github.com/redoubtdb/redoubt/internal/server/timing"
 	"github.com/redoubtdb/redoubt/internal/telemetry/certexpiry"
 	"github.com/redoubtdb/redoubt/internal/telemetry/insight"
 )
 
-const (
-	measureEvery = 3 * time.Second
-	// bucketEvery is the pause after a successful read of the bucket.
-	bucketEvery = 20 * time.Second
-	// scanEvery is the pause between two searches for snapshot processes, while there are none.
-	scanEvery = 10 * time.Second
-)
+// scanEvery is the pause between two searches for snapshot processes, while there are none.
+const scanEvery = 10 * time.Second
 
 // meter measures a machine in the background, so that a disk or bucket that hangs delays no answer.
 type meter struct {
@@ -71,7 +68,7 @@ func (m *meter) handle(server *peer.Server, dir home.Dir, complete func(*health.
 
 // watchMachine measures until ctx ends. serving reports whether the machine has a working etcd member.
 func (m *meter) watchMachine(ctx context.Context, dir home.Dir, memberHealth func(context.Context) (member.Health, error), serving func() bool) {
-	for ; ctx.Err() == nil; _ = cadence.Sleep(ctx, measureEvery) {
+	for ; ctx.Err() == nil; _ = cadence.Sleep(ctx, timing.MeasureEvery) {
 		var etcd member.Health
 		if serving() {
 			etcd, _ = memberHealth(ctx) // the machine's status reports a failure
@@ -91,16 +88,16 @@ func (m *meter) watchChildren(ctx context.Context, dir home.Dir) {
 	var tail syncTail
 	var running []health.SnapshotProcess
 	snapshots := snapshotWatch{proc: os.DirFS("/proc")}
-	for scanned := (time.Time{}); ctx.Err() == nil; _ = cadence.Sleep(ctx, measureEvery) {
+	for scanned := (time.Time{}); ctx.Err() == nil; _ = cadence.Sleep(ctx, timing.MeasureEvery) {
 		page, err := member.VitalsPage(ctx, dir)
 		frozen := 0
 		// A full backlog gives EAGAIN. The machine's status reports a member that does not run at all.
 		if errors.Is(err, context.DeadlineExceeded) || errors.Is(err, unix.EAGAIN) {
-			frozen = childPID(dir, etcdProcess)
+			frozen = process.PID(dir, process.Etcd)
 		}
 		if len(running) > 0 || time.Since(scanned) >= scanEvery {
 			scanned = time.Now()
-			running = snapshots.observe(childPID(dir, controlProcess), scanned)
+			running = snapshots.observe(process.PID(dir, process.Control), scanned)
 		}
 		m.mu.Lock()
 		m.last.Syncs, m.last.EtcdHasLeader, m.last.Snapshots = disk.observe(page), metricValue(page, member.HasLeader) == 1, running
@@ -144,13 +141,13 @@ func (m *meter) noteHeartbeat(err error) {
 // watchBucket calls read until ctx ends.
 func (m *meter) watchBucket(ctx context.Context, read func(context.Context) error) {
 	for ctx.Err() == nil {
-		pause, problem := bucketEvery, ""
+		pause, problem := timing.BucketEvery, ""
 		m.mu.Lock()
 		m.reading = time.Now()
 		m.mu.Unlock()
-		limited, cancel := context.WithTimeout(ctx, changeTimeout)
+		limited, cancel := context.WithTimeout(ctx, timing.ChangeTimeout)
 		if err := read(limited); err != nil && ctx.Err() == nil {
-			pause, problem = measureEvery, err.Error()
+			pause, problem = timing.MeasureEvery, err.Error()
 		}
 		cancel()
 		m.mu.Lock()

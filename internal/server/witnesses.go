@@ -13,6 +13,7 @@ import (
 	"github.com/redoubtdb/redoubt/internal/server/founding"
 	"github.com/redoubtdb/redoubt/internal/server/home"
 	"github.com/redoubtdb/redoubt/internal/server/peer"
+	"github.com/redoubtdb/redoubt/internal/server/timing"
 )
 
 const (
@@ -62,7 +63,7 @@ func WatchClock(ctx context.Context, dir home.Dir) (_ *wallclock.Clock, stop fun
 
 // watch votes whenever that is due, until ctx ends.
 func (w witnesses) watch(ctx context.Context, log *slog.Logger) {
-	for voted, wrong := time.Now(), false; ctx.Err() == nil; _ = cadence.Sleep(ctx, tick/2) {
+	for voted, wrong := time.Now(), false; ctx.Err() == nil; _ = cadence.Sleep(ctx, timing.Tick/2) {
 		if v, age := w.clock.Verdict(), time.Since(voted); v == wallclock.Unchecked || age > voteEvery || v != wallclock.Confirmed && age > revoteEvery {
 			w.vote(ctx)
 			voted = time.Now()
@@ -101,7 +102,7 @@ func (w witnesses) read(ctx context.Context) (all []wallclock.Reading) {
 			continue
 		}
 		asking.Go(func() {
-			ctx, cancel := context.WithTimeout(ctx, etcdTimeout)
+			ctx, cancel := context.WithTimeout(ctx, timing.EtcdTimeout)
 			defer cancel()
 			if o, err := w.peers.Clock(ctx, m); err == nil {
 				add(m.Name, o)

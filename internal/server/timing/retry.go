@@ -1,4 +1,4 @@
-package server
+package timing
 
 import (
 	"cmp"
@@ -16,9 +16,9 @@ const (
 	reportAfter = 3 * time.Second
 )
 
-// retry calls try until it succeeds, returns a Refusal, or the timeout has passed. It reports each new reason for a
+// Retry calls try until it succeeds, returns a Refusal, or the timeout has passed. It reports each new reason for a
 // long wait, unless report is nil.
-func retry(ctx context.Context, timeout time.Duration, report func(why string), try func(context.Context) error) error {
+func Retry(ctx context.Context, timeout time.Duration, report func(why string), try func(context.Context) error) error {
 	limited, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	var last error

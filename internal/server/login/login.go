@@ -1,4 +1,8 @@
-package server
+// Package login keeps the API token with which commands on a server use its control plane.
+//
+// Each machine has one admin token, in its directory. The token's creator names the machine, so that a removal or a
+// recovery can revoke the tokens of machines that are gone.
+package login
 
 import (
 	"context"
@@ -16,32 +20,32 @@ import (
 	"github.com/redoubtdb/redoubt/node"
 )
 
-// loginCreator, followed by a machine's ID, is the creator of that machine's API token.
-const loginCreator = "redoubt server "
+// Creator, followed by a machine's ID, is the creator of that machine's API token.
+const Creator = "redoubt server "
 
-// tokensPrefix is where package token keeps the API's tokens.
-const tokensPrefix = "/redoubt-control/tokens/"
+// TokensPrefix is where package token keeps the API's tokens.
+const TokensPrefix = "/redoubt-control/tokens/"
 
-// ensureLogin creates the admin token for commands on this machine, unless the saved one is valid.
-func ensureLogin(ctx context.Context, etcd *clientv3.Client, dir home.Dir, self roster.Machine) error {
+// Ensure creates the admin token for commands on this machine, unless the saved one is valid.
+func Ensure(ctx context.Context, etcd *clientv3.Client, dir home.Dir, self roster.Machine) error {
 	tokens := token.Open(etcd)
 	if saved, err := dir.APIToken(); err == nil {
 		if _, err := tokens.Authenticate(ctx, saved); !errors.Is(err, token.ErrInvalid) {
 			return err
 		}
 	}
-	if err := revokeLogins(ctx, etcd, self); err != nil {
+	if err := Revoke(ctx, etcd, self); err != nil {
 		return err
 	}
-	made, err := tokens.Create(ctx, loginCreator+self.ID, wire.NewToken{Role: wire.Admin, Description: "commands on server " + self.Name})
+	made, err := tokens.Create(ctx, Creator+self.ID, wire.NewToken{Role: wire.Admin, Description: "commands on server " + self.Name})
 	if err != nil {
 		return err
 	}
 	return dir.Write(home.Token, []byte(string(made.Secret)+"\n"))
 }
 
-// revokeLogins revokes the tokens of m, and of machines that are not in the roster.
-func revokeLogins(ctx context.Context, etcd *clientv3.Client, m roster.Machine) error {
+// Revoke revokes the tokens of m, and of machines that are not in the roster.
+func Revoke(ctx context.Context, etcd *clientv3.Client, m roster.Machine) error {
 	tokens := token.Open(etcd)
 	all, err := tokens.List(ctx)
 	if err != nil {
@@ -52,7 +56,7 @@ func revokeLogins(ctx context.Context, etcd *clientv3.Client, m roster.Machine) 
 		return err
 	}
 	for _, t := range all {
-		id, isLogin := strings.CutPrefix(t.CreatedBy, loginCreator)
+		id, isLogin := strings.CutPrefix(t.CreatedBy, Creator)
 		if _, listed := v.ByID(id); isLogin && (!listed || id == m.ID) {
 			if err := tokens.Revoke(ctx, t.ID); err != nil && !errors.Is(err, token.ErrNotFound) {
 				return err
@@ -62,8 +66,8 @@ func revokeLogins(ctx context.Context, etcd *clientv3.Client, m roster.Machine) 
 	return nil
 }
 
-// openAPI returns a client of this machine's control plane.
-func openAPI(dir home.Dir, state home.State) (*apiclient.Client, error) {
+// OpenAPI returns a client of this machine's control plane.
+func OpenAPI(dir home.Dir, state home.State) (*apiclient.Client, error) {
 	ca, err := os.ReadFile(dir.Path(home.CA))
 	if err != nil {
 		return nil, err
