@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/redoubtdb/redoubt/internal/crypto/masterkey"
+	"github.com/redoubtdb/redoubt/internal/server/etcdstate"
 	"github.com/redoubtdb/redoubt/internal/server/founding"
 	"github.com/redoubtdb/redoubt/internal/server/home"
 	"github.com/redoubtdb/redoubt/internal/server/peer"
@@ -99,7 +100,7 @@ func (s *supervisor) checkSuperseding(ctx context.Context, latest founding.Revis
 	author, listed := s.state().View.ByID(latest.Author)
 	switch {
 	case !listed && !s.status.Load().Quorum:
-		return errNoQuorum // it may have joined since
+		return etcdstate.ErrNoQuorum // it may have joined since
 	case !listed, author.ID == s.self.ID:
 		return nil
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/redoubtdb/redoubt/internal/base/wallclock"
 	"github.com/redoubtdb/redoubt/internal/health"
 	"github.com/redoubtdb/redoubt/internal/health/probe"
+	"github.com/redoubtdb/redoubt/internal/server/etcdstate"
 	"github.com/redoubtdb/redoubt/internal/server/home"
 	"github.com/redoubtdb/redoubt/internal/server/peer"
 	"github.com/redoubtdb/redoubt/internal/server/roster"
@@ -67,7 +68,7 @@ func (c *checkup) survey(ctx context.Context, saved roster.View) (s roster.Surve
 	s = roster.Survey{View: saved, Statuses: map[string]roster.Status{}}
 	for range 2 {
 		if !quorum {
-			if v, err := readView(ctx, c.etcd); err == nil && v.Generation >= saved.Generation {
+			if v, err := etcdstate.ReadView(ctx, c.etcd); err == nil && v.Generation >= saved.Generation {
 				s.View, quorum = v, true
 			}
 		}
@@ -82,13 +83,13 @@ func describeMachines(ctx context.Context, etcd clientv3.KV, peers peer.Client, 
 	ctx, cancel := context.WithTimeout(ctx, timing.EtcdTimeout)
 	defer cancel()
 	in := &health.Installation{
-		SeenFrom: self.Name, Quorum: quorum, DataLost: !quorum && lossOf(s).Certain, Recovering: s.Recovering,
+		SeenFrom: self.Name, Quorum: quorum, DataLost: !quorum && etcdstate.LossOf(s).Certain, Recovering: s.Recovering,
 		Machines: make([]health.Machine, len(s.Machines)),
 	}
 	var all sync.WaitGroup
 	var transitions map[string]roster.Transition
 	if quorum {
-		all.Go(func() { transitions = readTransitions(ctx, etcd) })
+		all.Go(func() { transitions = etcdstate.ReadTransitions(ctx, etcd) })
 	}
 	for i, m := range s.Machines {
 		status := s.Statuses[m.ID]

@@ -15,6 +15,7 @@ import (
 	"github.com/redoubtdb/redoubt/control/fleet"
 	"github.com/redoubtdb/redoubt/control/store"
 	"github.com/redoubtdb/redoubt/control/wire"
+	"github.com/redoubtdb/redoubt/internal/server/etcdstate"
 	"github.com/redoubtdb/redoubt/internal/server/founding"
 	"github.com/redoubtdb/redoubt/internal/server/login"
 	"github.com/redoubtdb/redoubt/internal/server/member"
@@ -38,16 +39,11 @@ type coordinator struct {
 	newer  *atomic.Pointer[roster.View] // see supervisor
 
 	fitness func() rolemove.Report // of this machine
-	checked *atomic.Pointer[lastCheck]
-}
-
-func leads(ctx context.Context, local member.Local) bool {
-	h, err := memberHealth(ctx, local)
-	return err == nil && h.Leader
+	checked *atomic.Pointer[etcdstate.LastCheck]
 }
 
 func (c coordinator) survey(ctx context.Context) (roster.Survey, error) {
-	v, err := readView(ctx, c.local.Client)
+	v, err := etcdstate.ReadView(ctx, c.local.Client)
 	if err != nil {
 		return roster.Survey{}, err
 	}
@@ -64,7 +60,7 @@ func (c coordinator) survey(ctx context.Context) (roster.Survey, error) {
 // memberChanger returns a task that calls changeMembers, unless the last check and a survey show no need.
 func (c coordinator) memberChanger(survey func(context.Context, roster.View) roster.Survey) func(context.Context) error {
 	return func(ctx context.Context) error {
-		if c.checked.Load().membersAreSettled(ctx, survey) {
+		if c.checked.Load().MembersAreSettled(ctx, survey) {
 			return nil
 		}
 		return c.changeMembers(ctx)
@@ -73,7 +69,7 @@ func (c coordinator) memberChanger(survey func(context.Context, roster.View) ros
 
 // changeMembers takes the next step of roster.Plan, if this machine is etcd's leader.
 func (c coordinator) changeMembers(ctx context.Context) error {
-	if !leads(ctx, c.local) {
+	if !etcdstate.Leads(ctx, c.local) {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, timing.ChangeTimeout)
@@ -91,7 +87,7 @@ func (c coordinator) changeMembers(ctx context.Context) error {
 		return err
 	}
 	defer unlock()
-	if now, err := readView(ctx, c.local.Client); err != nil || !now.Same(s.View) {
+	if now, err := etcdstate.ReadView(ctx, c.local.Client); err != nil || !now.Same(s.View) {
 		return err
 	}
 	switch target, _ := s.MemberOf(step.Machine); step.Action {
@@ -143,12 +139,12 @@ func forget(ctx context.Context, etcd *clientv3.Client, m roster.Machine) error 
 func (c coordinator) spaceReclaimer() func(context.Context) error {
 	var next time.Time
 	return func(ctx context.Context) error {
-		if c.checked.Load().spaceIsFine() {
+		if c.checked.Load().SpaceIsFine() {
 			return nil
 		}
 		ctx, cancel := context.WithTimeout(ctx, defragTimeout)
 		defer cancel()
-		switch h, err := memberHealth(ctx, c.local); {
+		switch h, err := etcdstate.MemberHealth(ctx, c.local); {
 		case err != nil || h.Learner: // the supervisor reports the first, and etcd allows a learner no maintenance
 		case h.Full && h.HasRoom():
 			c.log.Info("etcd has room again")
@@ -189,16 +185,16 @@ func (c coordinator) heartbeat(report func(error)) func(context.Context) error {
 	var last time.Time
 	return func(ctx context.Context) error {
 		known := c.checked.Load()
-		if known.recent() && known.health.Leader && known.view.Same(saved) && time.Since(last) < founding.HeartbeatEvery {
+		if known.Recent() && known.Health.Leader && known.View.Same(saved) && time.Since(last) < founding.HeartbeatEvery {
 			return nil
 		}
-		if known.follows() || !leads(ctx, c.local) {
+		if known.Follows() || !etcdstate.Leads(ctx, c.local) {
 			saved = roster.View{}
 			c.hints.yield()
 			report(nil)
 			return nil
 		}
-		v, err := readView(ctx, c.local.Client)
+		v, err := etcdstate.ReadView(ctx, c.local.Client)
 		if err != nil || v.Same(saved) && time.Since(last) < founding.HeartbeatEvery {
 			return err
 		}

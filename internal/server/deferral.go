@@ -12,6 +12,7 @@ import (
 	"github.com/redoubtdb/redoubt/control/placement"
 	"github.com/redoubtdb/redoubt/control/spec"
 	"github.com/redoubtdb/redoubt/control/wire"
+	"github.com/redoubtdb/redoubt/internal/server/etcdstate"
 	"github.com/redoubtdb/redoubt/internal/server/home"
 	"github.com/redoubtdb/redoubt/internal/server/roster"
 )
@@ -44,7 +45,7 @@ func (in *Installation) mayRestartOrDefer(ctx context.Context) func(roster.Surve
 		if since.IsZero() {
 			since = time.Now()
 		}
-		agents, transitions := in.Fleet(ctx).Hosts, readTransitions(ctx, in.etcd)
+		agents, transitions := in.Fleet(ctx).Hosts, etcdstate.ReadTransitions(ctx, in.etcd)
 		for _, m := range missing {
 			_, registered := agents[m.Name]
 			if (registered || len(agents) == 0 || transitions[m.ID] == roster.Restarting) && time.Since(since) < doubtTime {

@@ -14,6 +14,7 @@ import (
 	"github.com/redoubtdb/redoubt/control/spec"
 	"github.com/redoubtdb/redoubt/control/store"
 	"github.com/redoubtdb/redoubt/control/wire"
+	"github.com/redoubtdb/redoubt/internal/server/etcdstate"
 	"github.com/redoubtdb/redoubt/internal/server/home"
 	"github.com/redoubtdb/redoubt/internal/server/login"
 	"github.com/redoubtdb/redoubt/internal/server/timing"
@@ -126,7 +127,7 @@ func (s *supervisor) tendEngines(ctx context.Context) (err error) {
 func (s *supervisor) upgradeNext(ctx context.Context, clusters []wire.Resource[spec.Cluster]) error {
 	state := s.state()
 	next, stopped := nextUpgrade(clusters, s.engines.version)
-	if next == nil && stopped == nil || !leads(ctx, s.local) {
+	if next == nil && stopped == nil || !etcdstate.Leads(ctx, s.local) {
 		return nil
 	}
 	if survey, _ := s.peers.Survey(ctx, state.View); survey.CommonVersion() != s.engines.version {

@@ -8,28 +8,12 @@ import (
 	"slices"
 	"time"
 
-	clientv3 "go.etcd.io/etcd/client/v3"
-
 	"github.com/redoubtdb/redoubt/internal/etcd/etcdmember"
+	"github.com/redoubtdb/redoubt/internal/server/etcdstate"
 	"github.com/redoubtdb/redoubt/internal/server/home"
 	"github.com/redoubtdb/redoubt/internal/server/member"
 	"github.com/redoubtdb/redoubt/internal/server/roster"
-	"github.com/redoubtdb/redoubt/internal/server/timing"
 )
-
-var errNoQuorum = errors.New("waiting for etcd's quorum")
-
-// readView tries twice, first briefly. A request may go to a silent member, which the client avoids after a timeout.
-func readView(ctx context.Context, etcd *clientv3.Client) (v roster.View, err error) {
-	for _, timeout := range []time.Duration{timing.EtcdTimeout / 4, timing.EtcdTimeout * 3 / 4} {
-		attempt, cancel := context.WithTimeout(ctx, timeout)
-		v, err = roster.Read(attempt, etcd)
-		if cancel(); err == nil {
-			break
-		}
-	}
-	return v, err
-}
 
 // refresh reads and saves the current view. If that fails, it asks other servers where etcd is.
 func (s *supervisor) refresh(ctx context.Context) (*roster.View, error) {
@@ -38,7 +22,7 @@ func (s *supervisor) refresh(ctx context.Context) (*roster.View, error) {
 		s.setEndpoints(*newer)
 		return nil, errors.New("moving to the recovered etcd")
 	}
-	v, err := readView(ctx, s.etcd)
+	v, err := etcdstate.ReadView(ctx, s.etcd)
 	if _, listed := v.ByID(s.self.ID); err != nil || !listed || v.Precedes(known) || s.replaced(v.Generation) {
 		s.log.Debug("cannot read the roster", "err", err)
 		return nil, s.search(ctx, known, err)
@@ -153,21 +137,33 @@ func (s *supervisor) checkMember(ctx context.Context, v roster.View, status *ros
 		}
 		return nil
 	}
-	h, err := memberHealth(ctx, s.local)
+	h, err := etcdstate.MemberHealth(ctx, s.local)
 	if err != nil {
 		s.checked.Store(nil)
 		s.log.Debug("the etcd member is not healthy", "err", err)
 		return errors.New("waiting for its etcd member")
 	}
-	s.checked.Store(&lastCheck{time.Now(), v, h})
+	s.checked.Store(&etcdstate.LastCheck{At: time.Now(), View: v, Health: h})
 	if status.Serving = h.ID; h.Full {
 		return errors.New("etcd is full: if that lasts, check that logs reach the bucket, or raise --etcd-quota")
 	}
 	return nil
 }
 
-func memberHealth(ctx context.Context, local member.Local) (member.Health, error) {
-	ctx, cancel := context.WithTimeout(ctx, timing.EtcdTimeout)
-	defer cancel()
-	return local.Health(ctx)
+// recentHealth is etcdstate.MemberHealth for a report.
+func (s *supervisor) recentHealth(ctx context.Context) (member.Health, error) {
+	if last := s.checked.Load(); last.Recent() {
+		return last.Health, nil
+	}
+	return etcdstate.MemberHealth(ctx, s.local)
+}
+
+// survey is that of peer.Client, without a request to this machine.
+func (s *supervisor) survey(ctx context.Context, v roster.View) roster.Survey {
+	others := slices.DeleteFunc(slices.Clone(v.Machines), func(m roster.Machine) bool { return m.ID == s.self.ID })
+	found, _ := s.peers.Survey(ctx, roster.View{Machines: others})
+	if found.View = v; len(others) < len(v.Machines) {
+		found.Statuses[s.self.ID] = *s.status.Load()
+	}
+	return found
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/control/spec"
+	"github.com/redoubtdb/redoubt/internal/server/etcdstate"
 	"github.com/redoubtdb/redoubt/internal/server/member"
 	"github.com/redoubtdb/redoubt/internal/server/peer"
 	"github.com/redoubtdb/redoubt/internal/server/rolemove"
@@ -67,7 +68,7 @@ func (s *supervisor) authorize(ctx context.Context, caller string) error {
 	if _, listed := s.state().View.ByID(caller); listed {
 		return nil
 	}
-	v, err := readView(ctx, s.etcd)
+	v, err := etcdstate.ReadView(ctx, s.etcd)
 	if _, listed := v.ByID(caller); err != nil || listed {
 		return err
 	}
@@ -88,7 +89,7 @@ func (s *supervisor) admit(ctx context.Context, r peer.JoinRequest) (w peer.Welc
 		}
 	}()
 	if !s.status.Load().Quorum {
-		return w, fmt.Errorf("server %s is %w", s.self.Name, errNoQuorum)
+		return w, fmt.Errorf("server %s is %w", s.self.Name, etcdstate.ErrNoQuorum)
 	}
 	event := audit.Event{
 		Action: "server.join", Actor: "join-token " + roster.Token{Secret: r.Secret}.ID(), Address: peer.CallerAddress(ctx),

@@ -17,6 +17,7 @@ import (
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/history/clusterlog"
 	"github.com/redoubtdb/redoubt/internal/jobs/admin"
+	"github.com/redoubtdb/redoubt/internal/server/etcdstate"
 	"github.com/redoubtdb/redoubt/internal/server/home"
 	"github.com/redoubtdb/redoubt/internal/server/process"
 	"github.com/redoubtdb/redoubt/internal/server/roster"
@@ -36,7 +37,7 @@ func awaitsRepair(nodes []etcdfence.NodeInfo) bool {
 func handOver(ctx context.Context, etcd *clientv3.Client, dir home.Dir, host string, stopping bool, log *slog.Logger) error {
 	ctx, cancel := context.WithTimeout(ctx, timing.ChangeTimeout)
 	defer cancel()
-	if _, err := readView(ctx, etcd); err != nil {
+	if _, err := etcdstate.ReadView(ctx, etcd); err != nil {
 		return err
 	}
 	nodes, err := fleet.Open(etcd, fleet.Options{}).Assignments(ctx, host)
@@ -79,8 +80,8 @@ func (s *supervisor) leave(ctx context.Context) error {
 	}); err != nil {
 		s.log.Warn("could not hand over everything", "err", err)
 	}
-	if _, err := readView(ctx, s.etcd); err != nil {
-		return errNoQuorum // the nodes may be needed for a recovery
+	if _, err := etcdstate.ReadView(ctx, s.etcd); err != nil {
+		return etcdstate.ErrNoQuorum // the nodes may be needed for a recovery
 	}
 	s.services.stop()
 	err := agent.StopAll(s.dir.Path(home.Agent), process.StopTimeout)

@@ -13,6 +13,7 @@ import (
 
 	"github.com/redoubtdb/redoubt/control/store"
 	"github.com/redoubtdb/redoubt/internal/jobs/admin"
+	"github.com/redoubtdb/redoubt/internal/server/etcdstate"
 	"github.com/redoubtdb/redoubt/internal/server/home"
 	"github.com/redoubtdb/redoubt/internal/server/member"
 	"github.com/redoubtdb/redoubt/internal/server/peer"
@@ -77,7 +78,7 @@ func (in *Installation) reload() roster.View {
 // view returns the current view, or the saved one and false.
 func (in *Installation) view(ctx context.Context) (v roster.View, quorum bool) {
 	saved := in.reload()
-	if v, err := readView(ctx, in.etcd); err == nil && v.Generation >= saved.Generation {
+	if v, err := etcdstate.ReadView(ctx, in.etcd); err == nil && v.Generation >= saved.Generation {
 		return v, true
 	}
 	return saved, false
@@ -99,7 +100,7 @@ const refuseNoQuorum = roster.Refusal("etcd has no quorum: " + NoQuorumAdvice)
 func (in *Installation) write(ctx context.Context, change func(context.Context) error) error {
 	return timing.Retry(ctx, refusalTime, in.Progress, func(ctx context.Context) error {
 		if _, quorum := in.view(ctx); !quorum {
-			return errNoQuorum
+			return etcdstate.ErrNoQuorum
 		}
 		ctx, cancel := context.WithTimeout(ctx, timing.EtcdTimeout)
 		defer cancel()
@@ -159,7 +160,7 @@ func (in *Installation) exclusively(ctx context.Context, purpose, name string, c
 		defer unlock()
 		s, quorum := in.Survey(ctx)
 		if !quorum {
-			return errNoQuorum
+			return etcdstate.ErrNoQuorum
 		}
 		var m roster.Machine
 		if m, result = named(s.View, name); result != nil {
@@ -253,7 +254,7 @@ func (in *Installation) awaitAll(ctx context.Context) error {
 	return timing.Retry(ctx, readyTimeout, in.Progress, func(ctx context.Context) error {
 		s, quorum := in.Survey(ctx)
 		if !quorum {
-			return errNoQuorum
+			return etcdstate.ErrNoQuorum
 		}
 		for _, m := range s.Machines {
 			if status, up := s.Statuses[m.ID]; up && (status.Problem != "" || !status.View.Same(s.View)) {

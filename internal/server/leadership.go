@@ -9,6 +9,7 @@ import (
 
 	"github.com/redoubtdb/redoubt/control/wire"
 	"github.com/redoubtdb/redoubt/internal/cadence"
+	"github.com/redoubtdb/redoubt/internal/server/etcdstate"
 	"github.com/redoubtdb/redoubt/internal/server/rolemove"
 	"github.com/redoubtdb/redoubt/internal/server/roster"
 	"github.com/redoubtdb/redoubt/internal/server/timing"
@@ -16,7 +17,7 @@ import (
 
 // resign passes etcd's leadership to the fittest healthy voter, if this machine has it and there is one.
 func (c coordinator) resign(ctx context.Context) error {
-	if !leads(ctx, c.local) {
+	if !etcdstate.Leads(ctx, c.local) {
 		return nil
 	}
 	s, err := c.survey(ctx)
@@ -26,7 +27,7 @@ func (c coordinator) resign(ctx context.Context) error {
 	return err
 }
 
-// isLeader is like leads, but takes the member's word for it, and so works while etcd is slow.
+// isLeader is like etcdstate.Leads, but takes the member's word for it, and so works while etcd is slow.
 func (c coordinator) isLeader(ctx context.Context) bool {
 	ctx, cancel := context.WithTimeout(ctx, timing.EtcdTimeout)
 	defer cancel()

@@ -10,6 +10,7 @@ import (
 	"github.com/redoubtdb/redoubt/internal/server/founding"
 	"github.com/redoubtdb/redoubt/internal/server/home"
 	"github.com/redoubtdb/redoubt/internal/server/roster"
+	"github.com/redoubtdb/redoubt/internal/server/servertest"
 	"github.com/redoubtdb/redoubt/internal/test/bubble"
 	"github.com/redoubtdb/redoubt/internal/test/sim/fabric"
 	"github.com/redoubtdb/redoubt/internal/test/sim/mems3"
@@ -18,27 +19,10 @@ import (
 	"github.com/redoubtdb/redoubt/snapshot"
 )
 
-func voters(generation int, names string) roster.View {
-	v := roster.View{Generation: generation}
-	for i, name := range strings.Fields(names) {
-		m := roster.Machine{ID: name, Name: name, Address: "127.0.0.1", EtcdPort: 3 * i}
-		v.Machines, v.Members = append(v.Machines, m), append(v.Members, roster.Member{ID: uint64(i + 1), RaftURL: m.RaftURL()})
-	}
-	return v
-}
-
-func answering(names string) roster.Survey {
-	s := roster.Survey{Statuses: map[string]roster.Status{}}
-	for name := range strings.FieldsSeq(names) {
-		s.Statuses[name] = roster.Status{}
-	}
-	return s
-}
-
 func TestRivals(t *testing.T) {
-	rebuilt := voters(3, "z")
+	rebuilt := servertest.Voters(3, "z")
 	rebuilt.Recovering = true
-	beats := founding.Heartbeats{1: {View: voters(1, "x")}, 2: {View: voters(2, "a b c")}, 3: {View: rebuilt}}
+	beats := founding.Heartbeats{1: {View: servertest.Voters(1, "x")}, 2: {View: servertest.Voters(2, "a b c")}, 3: {View: rebuilt}}
 	for _, c := range []struct {
 		up   string
 		own  int
@@ -49,7 +33,7 @@ func TestRivals(t *testing.T) {
 		{"a", 3, []int{2}},
 		{"a b", 3, nil},
 	} {
-		if got := slices.Sorted(maps.Keys(rivals(beats, answering(c.up), c.own))); !slices.Equal(got, c.want) {
+		if got := slices.Sorted(maps.Keys(rivals(beats, servertest.Answering(c.up), c.own))); !slices.Equal(got, c.want) {
 			t.Errorf("%+v: got %v", c, got)
 		}
 	}
@@ -60,19 +44,19 @@ func TestHeartbeatRefusesATakeover(t *testing.T) {
 	bucket, err := founding.Open(t.Context(), s3segments.Config{URL: s3.URL("prod"), Endpoint: s3.Endpoint, Region: s3.Region, PathStyle: true, AccessKey: s3.AccessKey, SecretKey: s3.SecretKey})
 	must(t, err)
 	defer bucket.Close()
-	must(t, new(founding.Beater).Beat(t.Context(), bucket, voters(1, "a b c"), nil))
+	must(t, new(founding.Beater).Beat(t.Context(), bucket, servertest.Voters(1, "a b c"), nil))
 	first, err := bucket.Heartbeats(t.Context())
 	must(t, err)
 	check := livenessCheck{first, time.Now().Add(-watchTime)}
-	must(t, check.run(t.Context(), bucket, answering("c"), 0))
-	must(t, new(founding.Beater).Beat(t.Context(), bucket, voters(1, "a b c"), nil))
-	if err := check.run(t.Context(), bucket, answering("c"), 0); !roster.IsRefusal(err) || !strings.Contains(err.Error(), "among a (127.0.0.1), b (127.0.0.1), and") {
+	must(t, check.run(t.Context(), bucket, servertest.Answering("c"), 0))
+	must(t, new(founding.Beater).Beat(t.Context(), bucket, servertest.Voters(1, "a b c"), nil))
+	if err := check.run(t.Context(), bucket, servertest.Answering("c"), 0); !roster.IsRefusal(err) || !strings.Contains(err.Error(), "among a (127.0.0.1), b (127.0.0.1), and") {
 		t.Errorf("got %v", err)
 	}
 }
 
 func TestStaleCopyIsRefusedWithoutThePresentEndpoint(t *testing.T) {
-	ctx, s3, v := t.Context(), stores.StartVersityGW(t), voters(1, "a")
+	ctx, s3, v := t.Context(), stores.StartVersityGW(t), servertest.Voters(1, "a")
 	open := func(secret string) founding.Bucket {
 		b, err := founding.Open(ctx, s3segments.Config{URL: s3.URL("prod"), Endpoint: s3.Endpoint, Region: s3.Region, PathStyle: true, AccessKey: s3.AccessKey, SecretKey: secret})
 		must(t, err)

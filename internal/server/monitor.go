@@ -9,6 +9,7 @@ import (
 	"github.com/redoubtdb/redoubt/internal/base/backoff"
 	"github.com/redoubtdb/redoubt/internal/health"
 	"github.com/redoubtdb/redoubt/internal/health/probe"
+	"github.com/redoubtdb/redoubt/internal/server/etcdstate"
 	"github.com/redoubtdb/redoubt/internal/server/timing"
 )
 
@@ -37,7 +38,7 @@ func (s *supervisor) monitor(ctx context.Context) {
 	var last wire.Health
 	for backoff.Sleep(ctx, healthEvery) == nil {
 		var h wire.Health
-		if s.status.Load().Quorum && (!serving() || s.checked.Load().follows() || !leads(ctx, s.local)) {
+		if s.status.Load().Quorum && (!serving() || s.checked.Load().Follows() || !etcdstate.Leads(ctx, s.local)) {
 			h = published(ctx, s.etcd)
 		}
 		if health.Age(h, time.Now()) < health.MaxAge/2 {

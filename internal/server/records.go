@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/internal/crypto/masterkey"
+	"github.com/redoubtdb/redoubt/internal/server/etcdstate"
 	"github.com/redoubtdb/redoubt/internal/server/founding"
 	"github.com/redoubtdb/redoubt/internal/server/home"
 )
@@ -17,7 +18,7 @@ const recordsEvery = time.Minute
 func (s *supervisor) keepRecords(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, recordsEvery)
 	defer cancel()
-	if s.newer.Load() != nil || !leads(ctx, s.local) {
+	if s.newer.Load() != nil || !etcdstate.Leads(ctx, s.local) {
 		return nil
 	}
 	secrets, err := s.dir.Secrets()

@@ -7,6 +7,7 @@ import (
 
 	"github.com/redoubtdb/redoubt/internal/server/founding"
 	"github.com/redoubtdb/redoubt/internal/server/home"
+	"github.com/redoubtdb/redoubt/internal/server/servertest"
 	"github.com/redoubtdb/redoubt/internal/test/bubble"
 	"github.com/redoubtdb/redoubt/internal/test/sim/world"
 )
@@ -14,7 +15,7 @@ import (
 func TestEmptiedBucketGetsItsRecordsAgain(t *testing.T) {
 	for _, revision := range []int{0, 4} {
 		bubble.Test(t, func(t *testing.T) {
-			ctx, key := t.Context(), newKeyFile(t)
+			ctx, key := t.Context(), servertest.NewKeyFile(t)
 			bucket := founding.Bucket{Store: world.New(t, 1).Process("server", "prod").Store}
 			cas, err := home.NewAuthorities(time.Now())
 			if err != nil {

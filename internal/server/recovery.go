@@ -3,60 +3,18 @@ package server
 import (
 	"context"
 	"errors"
-	"reflect"
 	"slices"
 
-	clientv3 "go.etcd.io/etcd/client/v3"
-
+	"github.com/redoubtdb/redoubt/internal/server/etcdstate"
 	"github.com/redoubtdb/redoubt/internal/server/home"
 	"github.com/redoubtdb/redoubt/internal/server/peer"
 	"github.com/redoubtdb/redoubt/internal/server/roster"
 )
 
-// Loss is the state of etcd, as far as a recovery is concerned.
-type Loss struct {
-	Lost        bool     // no server that answers has a quorum
-	Certain     bool     // the quorum cannot return, because too many voters have lost their data
-	Recovering  bool     // a new etcd is waiting for FinishRecovery
-	Unreachable []string // the servers that do not answer
-}
-
-// lossOf assesses a survey for which etcd has not answered.
-func lossOf(s roster.Survey) Loss {
-	l := Loss{Lost: true}
-	l.Certain, l.Unreachable = s.QuorumIsGone()
-	for _, other := range s.Statuses {
-		// A report of a quorum may be seconds old, and the data is checked for each request.
-		if other.Quorum && (!l.Certain || !reflect.DeepEqual(other.View.Members, s.Members)) && other.View.Generation >= s.Generation {
-			return Loss{Recovering: other.View.Recovering, Unreachable: l.Unreachable}
-		}
-	}
-	return l
-}
-
-func assess(ctx context.Context, etcd *clientv3.Client, peers peer.Client, known roster.View) Loss {
-	v, err := readView(ctx, etcd)
-	if err == nil {
-		known = v
-	}
-	s, _ := peers.Survey(ctx, known)
-	return lossIn(s, err == nil)
-}
-
-// lossIn assesses any survey. quorum says that its view has just been read from etcd.
-func lossIn(s roster.Survey, quorum bool) Loss {
-	// A member keeps serving from deleted files until its supervisor notices.
-	if l := lossOf(s); !quorum || l.Certain {
-		return l
-	}
-	_, unreachable := s.QuorumIsGone()
-	return Loss{Recovering: s.Recovering, Unreachable: unreachable}
-}
-
 // EtcdLoss changes nothing.
-func (in *Installation) EtcdLoss(ctx context.Context) (l Loss) {
+func (in *Installation) EtcdLoss(ctx context.Context) (l etcdstate.Loss) {
 	for range 2 { // one failure may be an election
-		if l = assess(ctx, in.etcd, in.peers, in.reload()); !l.Lost || l.Certain {
+		if l = etcdstate.Assess(ctx, in.etcd, in.peers, in.reload()); !l.Lost || l.Certain {
 			break
 		}
 	}
@@ -69,7 +27,7 @@ func (in *Installation) EtcdLoss(ctx context.Context) (l Loss) {
 func (in *Installation) ResetEtcd(ctx context.Context, force bool) error {
 	// One survey serves both checks. The supervisor repeats it, in case this one has met an election.
 	s, quorum := in.Survey(ctx)
-	l := lossIn(s, quorum)
+	l := etcdstate.LossIn(s, quorum)
 	if !l.Lost && !l.Recovering {
 		return nil
 	}
@@ -105,7 +63,7 @@ func (s *supervisor) resetEtcd(ctx context.Context, force bool) error {
 		return errors.New("the server is still starting: `redoubt server ls` shows what it is waiting for")
 	}
 	known := s.state().View
-	switch l := assess(ctx, s.etcd, s.peers, known); {
+	switch l := etcdstate.Assess(ctx, s.etcd, s.peers, known); {
 	case !l.Lost:
 		return nil
 	case !l.Certain && !force:

@@ -23,22 +23,17 @@ import (
 	"github.com/redoubtdb/redoubt/internal/server/home"
 	"github.com/redoubtdb/redoubt/internal/server/peer"
 	"github.com/redoubtdb/redoubt/internal/server/roster"
+	"github.com/redoubtdb/redoubt/internal/server/servertest"
 )
-
-func newKeyFile(t *testing.T) masterkey.File {
-	f, err := masterkey.NewFile()
-	must(t, err)
-	return f
-}
 
 func newRotation(t *testing.T) rotation {
 	cas, err := home.NewAuthorities(time.Now())
 	must(t, err)
-	return rotation{Secrets: home.Secrets{Authorities: cas, MasterKey: newKeyFile(t).Encode()}, now: time.Now()}
+	return rotation{Secrets: home.Secrets{Authorities: cas, MasterKey: servertest.NewKeyFile(t).Encode()}, now: time.Now()}
 }
 
 func TestOrderOfRotations(t *testing.T) {
-	r, key := newRotation(t), newKeyFile(t)
+	r, key := newRotation(t), servertest.NewKeyFile(t)
 	first := r.KeyFile()
 	// take accepts a step, and checks what must restart for it.
 	take := func(servers, nodes bool) func(home.Secrets, error) {
@@ -74,14 +69,14 @@ func TestOrderOfRotations(t *testing.T) {
 	r.generation = 2
 	take(true, false)(r.trustNewCAs())
 	take(false, false)(r.useNewCAs())
-	refuse("--confirm")(r.stageKey(newKeyFile(t)))
+	refuse("--confirm")(r.stageKey(servertest.NewKeyFile(t)))
 	retired := r.Secrets
 	retired.FormerCAs = home.Authorities{}
 	take(true, false)(retired, nil)
 	refuse("no new master key")(r.useKey(key.With(first)))
 	refuse("already had")(r.stageKey(key))
 
-	key = newKeyFile(t)
+	key = servertest.NewKeyFile(t)
 	take(false, false)(r.stageKey(key))
 	refuse("the new master key is")(r.useKey(r.KeyFile()))
 	refuse("lacks former keys")(r.useKey(key))
@@ -92,10 +87,10 @@ func TestOrderOfRotations(t *testing.T) {
 }
 
 func TestRotationNeedsEveryServer(t *testing.T) {
-	s := answering("a")
-	s.View = voters(1, "a")
+	s := servertest.Answering("a")
+	s.View = servertest.Voters(1, "a")
 	must(t, allSettled(s, true))
-	s.Machines = voters(1, "a worker").Machines // the quorum does not need it
+	s.Machines = servertest.Voters(1, "a worker").Machines // the quorum does not need it
 	if err := allSettled(s, true); err == nil || !strings.Contains(err.Error(), "worker does not answer") {
 		t.Errorf("got %v", err)
 	}
@@ -107,7 +102,7 @@ func TestRotationNeedsEveryServer(t *testing.T) {
 
 func TestFormerKeyRevealsNoNewerSecret(t *testing.T) {
 	r := newRotation(t)
-	staged, err := r.stageKey(newKeyFile(t))
+	staged, err := r.stageKey(servertest.NewKeyFile(t))
 	must(t, err)
 	staged.Revision, staged.AccessKey, staged.Env = 1, &home.AccessKey{ID: "id"}, map[string]string{"AWS_ACCESS_KEY_ID": "id"}
 	staged.Settings = map[string]string{"endpoint-address": "db", "store-endpoint": "http://gone"}
@@ -142,11 +137,11 @@ func TestRebuildKeepsOptions(t *testing.T) {
 }
 
 func TestNoMasterKeyIsDropped(t *testing.T) {
-	a, b, path := newKeyFile(t), newKeyFile(t), filepath.Join(t.TempDir(), "key")
+	a, b, path := servertest.NewKeyFile(t), servertest.NewKeyFile(t), filepath.Join(t.TempDir(), "key")
 	for _, f := range []masterkey.File{a, a.With(b), b.With(a), a} {
 		must(t, home.PlaceKey("file:"+path, f.Encode()))
 	}
-	if err := home.PlaceKey("file:"+path, newKeyFile(t).With(a).Encode()); !roster.IsRefusal(err) {
+	if err := home.PlaceKey("file:"+path, servertest.NewKeyFile(t).With(a).Encode()); !roster.IsRefusal(err) {
 		t.Errorf("another file: %v", err)
 	}
 	if got, err := os.ReadFile(path); !slices.Equal(got, b.With(a).Encode()) {
@@ -158,8 +153,8 @@ func TestNoMasterKeyIsDropped(t *testing.T) {
 }
 
 func TestOnlyAnUnusedRevisionIsSuperseded(t *testing.T) {
-	dir, state, _ := newHome(t, time.Now())
-	author := &supervisor{dir: dir, self: state.Self, log: quiet}
+	dir, state, _ := servertest.NewHome(t, time.Now())
+	author := &supervisor{dir: dir, self: state.Self, log: servertest.Quiet}
 	s := &supervisor{self: roster.Machine{ID: "two"}, peers: peer.NewClient(dir)}
 	defer s.peers.Close()
 	author.saved.Store(&state)

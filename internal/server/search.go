@@ -9,6 +9,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/redoubtdb/redoubt/internal/server/etcdstate"
 	"github.com/redoubtdb/redoubt/internal/server/founding"
 	"github.com/redoubtdb/redoubt/internal/server/home"
 	"github.com/redoubtdb/redoubt/internal/server/roster"
@@ -128,7 +129,7 @@ func (s *supervisor) search(ctx context.Context, known roster.View, unread error
 	case established > known.Generation && !recovered, absence.Generation > known.Generation && !hints.Heartbeats[absence.Generation].View.Recovering:
 		return fmt.Errorf("the installation was recovered without this machine: "+rejoinAdvice, s.dir)
 	case found > 0 && unread != nil:
-		return cmp.Or(s.refuseMissedCAs(), fmt.Errorf("%w, which another server reaches: %w", errNoQuorum, unread))
+		return cmp.Or(s.refuseMissedCAs(), fmt.Errorf("%w, which another server reaches: %w", etcdstate.ErrNoQuorum, unread))
 	case found > 0:
 	case established > known.Generation:
 		return errors.New("a recovery has replaced its etcd: waiting for the servers of the new one")
@@ -138,7 +139,7 @@ func (s *supervisor) search(ctx context.Context, known roster.View, unread error
 	case lost:
 		return cmp.Or(s.refuseMissedCAs(), errors.New("etcd's data is lost, or is an old copy: run `redoubt recover --all` on one server"))
 	}
-	return cmp.Or(s.refuseMissedCAs(), errNoQuorum)
+	return cmp.Or(s.refuseMissedCAs(), etcdstate.ErrNoQuorum)
 }
 
 // exchangeClocks learns the clocks of etcd's members, and advances that of its own.

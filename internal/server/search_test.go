@@ -6,11 +6,12 @@ import (
 
 	"github.com/redoubtdb/redoubt/internal/server/founding"
 	"github.com/redoubtdb/redoubt/internal/server/roster"
+	"github.com/redoubtdb/redoubt/internal/server/servertest"
 )
 
 func TestNewerViewKeepsTheAddressesThatAnswered(t *testing.T) {
-	s, beat := answering("a b"), voters(1, "a b c")
-	s.View, beat.Revision = voters(1, "a b"), 9
+	s, beat := servertest.Answering("a b"), servertest.Voters(1, "a b c")
+	s.View, beat.Revision = servertest.Voters(1, "a b"), 9
 	for _, m := range s.Machines {
 		m.EtcdPort += 100
 		s.View = s.Relocated(m)
@@ -22,7 +23,7 @@ func TestNewerViewKeepsTheAddressesThatAnswered(t *testing.T) {
 }
 
 func TestOnlyCheckedDataIsAWitness(t *testing.T) {
-	s := answering("worker")
+	s := servertest.Answering("worker")
 	if s.Statuses["copy"] = (roster.Status{HasData: true, Unvetted: true}); hasWitness(s) {
 		t.Error("an unchecked copy or a worker is a witness")
 	}

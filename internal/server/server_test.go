@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"errors"
 	"io"
-	"log/slog"
 	"net/http"
 	"net/netip"
 	"os"
@@ -19,9 +18,8 @@ import (
 	"github.com/redoubtdb/redoubt/internal/server/member"
 	"github.com/redoubtdb/redoubt/internal/server/peer"
 	"github.com/redoubtdb/redoubt/internal/server/roster"
-	"github.com/redoubtdb/redoubt/internal/test/clocktest"
+	"github.com/redoubtdb/redoubt/internal/server/servertest"
 	"github.com/redoubtdb/redoubt/internal/test/stores"
-	"github.com/redoubtdb/redoubt/internal/test/testenv"
 	"github.com/redoubtdb/redoubt/s3segments"
 )
 
@@ -32,45 +30,28 @@ func must(t *testing.T, err error) {
 	}
 }
 
-// newHome returns the directory of a machine whose certificates were issued at the given time.
-func newHome(t *testing.T, issued time.Time) (home.Dir, home.State, home.Authorities) {
-	dir := home.Dir(t.TempDir())
-	lock, err := dir.Lock()
-	must(t, err)
-	t.Cleanup(func() { lock.Close() })
-	self := roster.Machine{ID: "one", Name: "a", AZ: "a", Address: "127.0.0.1", EtcdPort: testenv.FreePorts(t, 3)}
-	state := home.State{Self: self, View: roster.View{Generation: 1, Machines: []roster.Machine{self}}, Shared: home.Shared{Store: "s3://bucket/prod"}}
-	cas, err := home.NewAuthorities(issued.AddDate(-2, 0, 0))
-	must(t, err)
-	_, err = dir.Renew(state, cas, clocktest.New(time.Until(issued)).Ask(0), false)
-	must(t, errors.Join(err, dir.WriteAuthorities(cas, home.Authorities{}), dir.SaveSecrets(home.Secrets{Authorities: cas}), dir.Save(state)))
-	return dir, state, cas
-}
-
-var quiet = slog.New(slog.DiscardHandler)
-
 func TestRestartKeepsTheIdentity(t *testing.T) {
-	dir, state, _ := newHome(t, time.Now())
+	dir, state, _ := servertest.NewHome(t, time.Now())
 	for _, r := range []Request{
 		{Self: roster.Machine{Name: "b"}},
 		{Self: roster.Machine{Address: "192.0.2.1"}},
 		{Init: true, Shared: home.Shared{Store: "s3://bucket/other"}},
 		{Join: state.Self.ServerAddr(), Token: roster.Token{CA: "another"}},
 	} {
-		if err := Setup(t.Context(), dir, r, quiet); !roster.IsRefusal(err) {
+		if err := Setup(t.Context(), dir, r, servertest.Quiet); !roster.IsRefusal(err) {
 			t.Errorf("%+v: got %v", r, err)
 		}
 	}
-	must(t, Setup(t.Context(), dir, Request{Settings: home.Settings{Memory: 1 << 30}}, quiet))
-	must(t, Setup(t.Context(), dir, Request{Init: true, Shared: state.Shared}, quiet))
+	must(t, Setup(t.Context(), dir, Request{Settings: home.Settings{Memory: 1 << 30}}, servertest.Quiet))
+	must(t, Setup(t.Context(), dir, Request{Init: true, Shared: state.Shared}, servertest.Quiet))
 	if got, err := dir.Load(); err != nil || got.Self != state.Self || got.Settings.Memory != 1<<30 {
 		t.Errorf("got %+v, %v", got, err)
 	}
 }
 
 func TestOnlyListedServersAreAnswered(t *testing.T) {
-	dir, state, cas := newHome(t, time.Now())
-	s := &supervisor{dir: dir, self: state.Self, secrets: home.Secrets{Authorities: cas}, log: quiet}
+	dir, state, cas := servertest.NewHome(t, time.Now())
+	s := &supervisor{dir: dir, self: state.Self, secrets: home.Secrets{Authorities: cas}, log: servertest.Quiet}
 	s.saved.Store(&state)
 	s.status.Store(&roster.Status{})
 	var err error

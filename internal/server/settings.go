@@ -16,6 +16,7 @@ import (
 	"github.com/redoubtdb/redoubt/control/spec"
 	"github.com/redoubtdb/redoubt/control/store"
 	"github.com/redoubtdb/redoubt/control/wire"
+	"github.com/redoubtdb/redoubt/internal/server/etcdstate"
 	"github.com/redoubtdb/redoubt/internal/server/home"
 	"github.com/redoubtdb/redoubt/internal/server/login"
 	"github.com/redoubtdb/redoubt/internal/server/peer"
@@ -145,7 +146,7 @@ func anySurvey(roster.Survey, bool) error { return nil }
 func mayRestart(s roster.Survey, quorum bool) error {
 	switch {
 	case !quorum:
-		return errNoQuorum
+		return etcdstate.ErrNoQuorum
 	case s.Recovering:
 		return roster.Refusal("finish `redoubt recover --all` first")
 	}

@@ -24,6 +24,7 @@ import (
 	"github.com/redoubtdb/redoubt/internal/crypto/pki"
 	"github.com/redoubtdb/redoubt/internal/etcd/etcdwatch"
 	"github.com/redoubtdb/redoubt/internal/health/probe"
+	"github.com/redoubtdb/redoubt/internal/server/etcdstate"
 	"github.com/redoubtdb/redoubt/internal/server/founding"
 	"github.com/redoubtdb/redoubt/internal/server/home"
 	"github.com/redoubtdb/redoubt/internal/server/login"
@@ -98,7 +99,7 @@ type supervisor struct {
 	saved  atomic.Pointer[home.State]
 	newer  atomic.Pointer[roster.View] // a later generation, seen while this one still has a quorum
 
-	checked  atomic.Pointer[lastCheck]
+	checked  atomic.Pointer[etcdstate.LastCheck]
 	vetted   atomic.Bool // see vet
 	meter    meter
 	moves    moveHistory

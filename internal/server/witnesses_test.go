@@ -2,21 +2,18 @@ package server
 
 import (
 	"context"
-	"net/http"
-	"net/http/httptest"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/redoubtdb/redoubt/internal/base/wallclock"
 	"github.com/redoubtdb/redoubt/internal/crypto/pki"
-	"github.com/redoubtdb/redoubt/internal/server/founding"
 	"github.com/redoubtdb/redoubt/internal/server/home"
 	"github.com/redoubtdb/redoubt/internal/server/peer"
 	"github.com/redoubtdb/redoubt/internal/server/roster"
+	"github.com/redoubtdb/redoubt/internal/server/servertest"
 	"github.com/redoubtdb/redoubt/internal/test/clocktest"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
-	"github.com/redoubtdb/redoubt/s3segments"
 )
 
 // wantRenewed checks whether all certificates are dated by the true time of now.
@@ -52,7 +49,7 @@ func TestCertificatesRenewThemselves(t *testing.T) {
 		"future, no witness":     {-365, nil, false},
 	} {
 		issued := time.Now().AddDate(0, 0, -c.days)
-		dir, state, cas := newHome(t, issued)
+		dir, state, cas := servertest.NewHome(t, issued)
 		s := &supervisor{dir: dir, secrets: home.Secrets{Authorities: cas}, renewed: time.Now().Add(-time.Hour), witnesses: witnesses{clock: c.clock}}
 		s.saved.Store(&state)
 		must(t, s.renew(false))
@@ -60,34 +57,21 @@ func TestCertificatesRenewThemselves(t *testing.T) {
 	}
 }
 
-// bucketAhead refuses every request, and has a clock that is ahead by a duration.
-func bucketAhead(t *testing.T, by time.Duration) founding.Bucket {
-	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-		w.Header().Set("Date", time.Now().Add(by).UTC().Format(http.TimeFormat))
-		w.WriteHeader(http.StatusForbidden)
-	}))
-	t.Cleanup(server.Close)
-	bucket, err := founding.Open(t.Context(), s3segments.Config{URL: "s3://bucket/prod", Endpoint: server.URL, PathStyle: true, AccessKey: "key", SecretKey: "secret", Attempts: 1})
-	must(t, err)
-	t.Cleanup(func() { bucket.Close() })
-	return bucket
-}
-
 func TestExpiredCertificatesAreRenewedAtStartAfterAVote(t *testing.T) {
 	issued := time.Now().AddDate(0, 0, -400)
-	dir, state, cas := newHome(t, issued)
-	must(t, Setup(t.Context(), dir, Request{}, quiet))
+	dir, state, cas := servertest.NewHome(t, issued)
+	must(t, Setup(t.Context(), dir, Request{}, servertest.Quiet))
 	wantRenewed(t, dir, "before the vote", false, issued)
 	s := &supervisor{dir: dir, secrets: home.Secrets{Authorities: cas}}
 	s.saved.Store(&state)
-	s.witnesses = witnesses{clock: wallclock.New(nil, 0), state: s.state, bucket: bucketWitness{bucket: bucketAhead(t, 0)}, bucketClock: new(bucketClock)}
+	s.witnesses = witnesses{clock: wallclock.New(nil, 0), state: s.state, bucket: bucketWitness{bucket: servertest.BucketAhead(t, 0)}, bucketClock: new(bucketClock)}
 	must(t, s.renewAtStart(t.Context()))
 	wantRenewed(t, dir, "after it", true, issued)
 }
 
 func TestClockIsReadBeforeAJoinDespiteExpiredCertificates(t *testing.T) {
-	dir, state, cas := newHome(t, time.Now().AddDate(-1, 0, 0))
-	stop, err := peer.NewServer(state.Self.ID, nil).Listen(state.Self.ServerAddr(), dir, quiet)
+	dir, state, cas := servertest.NewHome(t, time.Now().AddDate(-1, 0, 0))
+	stop, err := peer.NewServer(state.Self.ID, nil).Listen(state.Self.ServerAddr(), dir, servertest.Quiet)
 	must(t, err)
 	defer stop()
 	ca, err := cas.Peer.Parse()
@@ -101,8 +85,8 @@ func TestClockIsReadBeforeAJoinDespiteExpiredCertificates(t *testing.T) {
 
 func TestInitRefusesAWrongClock(t *testing.T) {
 	var s setup
-	must(t, s.checkClockForInit(t.Context(), bucketAhead(t, 0)))
-	bucket := bucketAhead(t, time.Hour)
+	must(t, s.checkClockForInit(t.Context(), servertest.BucketAhead(t, 0)))
+	bucket := servertest.BucketAhead(t, time.Hour)
 	testenv.Eventually(t, time.Minute, "a refusal", func(ctx context.Context) error {
 		if !roster.IsRefusal(s.checkClockForInit(ctx, bucket)) {
 			return context.DeadlineExceeded // a bucket that answers too late is no witness

@@ -62,6 +62,7 @@ var plan = []rule{
 	{pkg: "internal/jobs/restore", raceLater: true},
 	{pkg: "internal/dev", raceLater: true},
 	{pkg: "internal/server"},
+	{pkg: "internal/server/etcdstate"},
 	{pkg: "internal/control/keywrap"},
 	{pkg: "internal/jobs/region", tests: "TestSwitchoverFromEitherRegion|TestBothRegionsArePromoted"},
 	{pkg: "internal/jobs/region", kind: compute}, // under virtual time

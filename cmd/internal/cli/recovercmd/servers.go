@@ -11,6 +11,7 @@ import (
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/output"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/target"
 	"github.com/redoubtdb/redoubt/internal/server"
+	"github.com/redoubtdb/redoubt/internal/server/etcdstate"
 	"github.com/redoubtdb/redoubt/internal/server/home"
 )
 
@@ -18,7 +19,7 @@ import (
 // the operator runs.
 type servers struct {
 	in   *server.Installation
-	loss server.Loss
+	loss etcdstate.Loss
 }
 
 func findServers(cmd *cobra.Command, t *target.Target) (s servers, err error) {

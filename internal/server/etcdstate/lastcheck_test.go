@@ -1,4 +1,4 @@
-package server
+package etcdstate
 
 import (
 	"context"
@@ -21,10 +21,10 @@ func TestLastCheckSparesOnlyNeedlessWork(t *testing.T) {
 	recovered.Generation++
 	well := &roster.Status{View: v, Quorum: true, Serving: 3}
 	bubble.Test(t, func(t *testing.T) {
-		check := func(age time.Duration, h member.Health) *lastCheck { return &lastCheck{time.Now().Add(-age), v, h} }
+		check := func(age time.Duration, h member.Health) *LastCheck { return &LastCheck{time.Now().Add(-age), v, h} }
 		leader := check(timing.Tick, member.Health{Leader: true})
 		for name, c := range map[string]struct {
-			last                    *lastCheck
+			last                    *LastCheck
 			third                   *roster.Status
 			settled, space, follows bool
 		}{
@@ -38,15 +38,15 @@ func TestLastCheckSparesOnlyNeedlessWork(t *testing.T) {
 			"a lost disk":        {leader, &roster.Status{View: v, Quorum: true, Lost: 3}, false, true, false},
 			"a later generation": {leader, &roster.Status{View: recovered, Quorum: true}, false, true, false},
 		} {
-			settled := c.last.membersAreSettled(t.Context(), func(context.Context, roster.View) roster.Survey {
+			settled := c.last.MembersAreSettled(t.Context(), func(context.Context, roster.View) roster.Survey {
 				s := roster.Survey{View: v, Statuses: map[string]roster.Status{"a": {View: v, Quorum: true, Serving: 1}, "b": {View: v, Quorum: true, Serving: 2}}}
 				if c.third != nil {
 					s.Statuses["c"] = *c.third
 				}
 				return s
 			})
-			if settled != c.settled || c.last.spaceIsFine() != c.space || c.last.follows() != c.follows {
-				t.Errorf("%s: settled %v, space is fine %v, follows %v", name, settled, c.last.spaceIsFine(), c.last.follows())
+			if settled != c.settled || c.last.SpaceIsFine() != c.space || c.last.Follows() != c.Follows {
+				t.Errorf("%s: settled %v, space is fine %v, follows %v", name, settled, c.last.SpaceIsFine(), c.last.Follows())
 			}
 		}
 	})
