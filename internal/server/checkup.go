@@ -14,7 +14,9 @@ import (
 	"github.com/redoubtdb/redoubt/internal/base/wallclock"
 	"github.com/redoubtdb/redoubt/internal/health"
 	"github.com/redoubtdb/redoubt/internal/health/probe"
+	"github.com/redoubtdb/redoubt/internal/server/clockvote"
 	"github.com/redoubtdb/redoubt/internal/server/etcdstate"
+	"github.com/redoubtdb/redoubt/internal/server/founding"
 	"github.com/redoubtdb/redoubt/internal/server/home"
 	"github.com/redoubtdb/redoubt/internal/server/peer"
 	"github.com/redoubtdb/redoubt/internal/server/roster"
@@ -156,4 +158,20 @@ func (in *Installation) MachinesHealth(ctx context.Context, s roster.Survey, quo
 	}
 	in.addBucketClock(ctx, f.Installation)
 	return health.Derive(f)
+}
+
+// addBucketClock reads the bucket's clock if servers run, but none can be asked for its own reading. That is how a
+// wrong clock shows on a sole server.
+func (in *Installation) addBucketClock(ctx context.Context, seen *health.Installation) {
+	if len(seen.Clocks()) == 0 || slices.ContainsFunc(seen.Machines, func(m health.Machine) bool { return m.Up }) {
+		return
+	}
+	bucket, err := founding.Open(ctx, in.Dir.StoreConfig(in.State.Shared))
+	if err != nil {
+		return
+	}
+	defer bucket.Close()
+	var c clockvote.BucketClock
+	c.Refresh(ctx, clockvote.BucketWitness{Bucket: bucket, Dir: in.Dir, Shared: in.State.Shared})
+	seen.BucketClock = c.Offset()
 }

@@ -21,6 +21,7 @@ import (
 	"github.com/redoubtdb/redoubt/internal/server/member"
 	"github.com/redoubtdb/redoubt/internal/server/peer"
 	"github.com/redoubtdb/redoubt/internal/server/roster"
+	"github.com/redoubtdb/redoubt/internal/server/takeover"
 )
 
 // checkFounding decides whether the machine id, which has never run, may found an etcd. resume means that the latest
@@ -165,11 +166,11 @@ func (s *setup) inherit(ctx context.Context, bucket founding.Bucket, origin foun
 		return roster.Refusef("--rebuild is for an installation that has lost all machines, but these are running: %s.\n"+
 			"Join them instead. If they have lost etcd, run `redoubt recover --all` on one of them first", strings.Join(running, ", "))
 	}
-	s.log.Info("watching the bucket for servers that are still running", "for", watchTime)
+	s.log.Info("watching the bucket for servers that are still running", "for", takeover.WatchTime)
 	if len(origin.Mirrors) == 0 {
-		return new(livenessCheck).run(ctx, bucket, roster.Survey{}, 0)
+		return new(takeover.LivenessCheck).Run(ctx, bucket, roster.Survey{}, 0)
 	}
-	if err := checkMirrorsSilent(ctx, bucket, origin.Mirrors); err != nil {
+	if err := takeover.CheckMirrorsSilent(ctx, bucket, origin.Mirrors); err != nil {
 		return err
 	}
 	return s.moveRevision(ctx, bucket, origin.Record, keys)

@@ -47,7 +47,7 @@ func (s *supervisor) listen() (stop func(), err error) {
 		return peer.None{}, nil
 	})
 	peer.Renew.Handle(server, func(ctx context.Context, _ peer.None) (time.Time, error) {
-		if err := s.witnesses.checkClockForIssuing(ctx); err != nil {
+		if err := s.witnesses.CheckClockForIssuing(ctx); err != nil {
 			return time.Time{}, err
 		}
 		s.mu.Lock()
@@ -98,7 +98,7 @@ func (s *supervisor) admit(ctx context.Context, r peer.JoinRequest) (w peer.Welc
 	defer func() { s.cfg.Audit.Record(withOutcome(event, err)) }()
 	ctx, cancel := context.WithTimeout(ctx, timing.ChangeTimeout)
 	defer cancel()
-	if err := cmp.Or(roster.CheckToken(ctx, s.etcd, r.Secret, s.witnesses.clock.Agreed()), checkMachine(r.Machine)); err != nil {
+	if err := cmp.Or(roster.CheckToken(ctx, s.etcd, r.Secret, s.witnesses.Clock.Agreed()), checkMachine(r.Machine)); err != nil {
 		return w, err
 	}
 	if spec.CompareEngines(r.Version, node.Version()) < 0 {

@@ -18,6 +18,7 @@ import (
 	"github.com/redoubtdb/redoubt/internal/server/member"
 	"github.com/redoubtdb/redoubt/internal/server/peer"
 	"github.com/redoubtdb/redoubt/internal/server/roster"
+	"github.com/redoubtdb/redoubt/internal/server/takeover"
 	"github.com/redoubtdb/redoubt/internal/server/timing"
 )
 
@@ -41,7 +42,7 @@ type Installation struct {
 
 	etcd      *clientv3.Client
 	peers     peer.Client
-	liveness  livenessCheck
+	liveness  takeover.LivenessCheck
 	resources *store.Store // of liveClusters
 }
 

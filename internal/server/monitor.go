@@ -31,7 +31,7 @@ func (s *supervisor) monitor(ctx context.Context) {
 	meters.Go(func() { s.meter.watchMachine(ctx, s.dir, s.recentHealth, serving) })
 	meters.Go(func() { s.meter.watchChildren(ctx, s.dir) })
 	meters.Go(func() { s.meter.watchLifecycle(ctx, s.bucket) })
-	meters.Go(func() { s.meter.bucketClock.follow(ctx, s.witnesses.bucket) })
+	meters.Go(func() { s.meter.bucketClock.Follow(ctx, s.witnesses.Bucket) })
 	meters.Go(func() { s.meter.watchBucket(ctx, s.readBucket) })
 	c := checkup{etcd: s.etcd, peers: s.peers, observerTTL: time.Minute}
 	defer c.release()
@@ -54,7 +54,7 @@ func (s *supervisor) monitor(ctx context.Context) {
 
 func (s *supervisor) checkHealth(ctx context.Context, c *checkup, last wire.Health) wire.Health {
 	facts := c.facts(ctx, s.state(), "")
-	facts.Installation.BucketClock = s.meter.bucketClock.offset()
+	facts.Installation.BucketClock = s.meter.bucketClock.Offset()
 	if facts.Previous == nil {
 		facts.Follow(last)
 	}

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/redoubtdb/redoubt/internal/server/etcdstate"
+	"github.com/redoubtdb/redoubt/internal/server/founding"
 	"github.com/redoubtdb/redoubt/internal/server/home"
 	"github.com/redoubtdb/redoubt/internal/server/peer"
 	"github.com/redoubtdb/redoubt/internal/server/roster"
@@ -100,4 +101,27 @@ func (s *supervisor) resetEtcd(ctx context.Context, force bool) error {
 		return err
 	}
 	return errors.Join(s.pointTo(founded.View), s.tendMember(nil, new(roster.Status)))
+}
+
+// CheckAbandoned returns a Refusal if servers that this machine cannot reach have a quorum. It changes nothing. The
+// first call may take a quarter of a minute.
+func (in *Installation) CheckAbandoned(ctx context.Context) error {
+	return in.checkAbandoned(ctx, in.Survey)
+}
+
+func (in *Installation) checkAbandoned(ctx context.Context, survey func(context.Context) (roster.Survey, bool)) error {
+	bucket, err := founding.Open(ctx, in.Dir.StoreConfig(in.State.Shared))
+	if err != nil {
+		return err
+	}
+	defer bucket.Close()
+	if _, err := in.liveness.Read(ctx, bucket); err != nil { // the watch runs while the survey waits for silent servers
+		return err
+	}
+	s, quorum := survey(ctx)
+	own := 0
+	if quorum {
+		own = s.Generation
+	}
+	return in.liveness.Run(ctx, bucket, s, own)
 }

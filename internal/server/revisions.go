@@ -76,7 +76,7 @@ func (s *supervisor) describeRevision() *roster.Settings {
 func (s *supervisor) handleRevisions(server *peer.Server) {
 	peer.Amend.Handle(server, func(ctx context.Context, a peer.Amendment) (peer.None, error) {
 		if a.Event.Action == trustCAAction { // the command has dated the new CAs by this machine's clock
-			if err := s.witnesses.checkClockForIssuing(ctx); err != nil {
+			if err := s.witnesses.CheckClockForIssuing(ctx); err != nil {
 				return peer.None{}, err
 			}
 		}
@@ -125,7 +125,7 @@ func (s *supervisor) adoptRevision(next home.Secrets) error {
 	next = s.secrets.Adopt(next)
 	state := s.state()
 	state.Shared = next.Amend(state.Shared)
-	expiry, err := install(s.dir, state, next, s.witnesses.clock)
+	expiry, err := install(s.dir, state, next, s.witnesses.Clock)
 	if err == nil {
 		err = errors.Join(s.revision.credentials.Update(next), s.update(func(saved *home.State) { saved.Shared = state.Shared }))
 	}

@@ -24,6 +24,7 @@ import (
 	"github.com/redoubtdb/redoubt/internal/crypto/pki"
 	"github.com/redoubtdb/redoubt/internal/etcd/etcdwatch"
 	"github.com/redoubtdb/redoubt/internal/health/probe"
+	"github.com/redoubtdb/redoubt/internal/server/clockvote"
 	"github.com/redoubtdb/redoubt/internal/server/etcdstate"
 	"github.com/redoubtdb/redoubt/internal/server/founding"
 	"github.com/redoubtdb/redoubt/internal/server/home"
@@ -90,7 +91,7 @@ type supervisor struct {
 	started time.Time
 	exit    context.CancelCauseFunc
 
-	witnesses witnesses
+	witnesses clockvote.Witnesses
 
 	resources *store.Store          // of tendEngines
 	rollout   atomic.Pointer[error] // its last result of upgradeNext
@@ -143,7 +144,10 @@ func Run(ctx context.Context, cfg Config) (err error) {
 		return err
 	}
 	defer s.bucket.Close()
-	s.witnesses = witnesses{wallclock.New(nil, stepPatience), s.state, s.peers, bucketWitness{s.bucket, s.dir, state.Shared}, &s.meter.bucketClock}
+	s.witnesses = clockvote.Witnesses{
+		Clock: wallclock.New(nil, clockvote.StepPatience), State: s.state, Peers: s.peers, BucketClock: &s.meter.bucketClock,
+		Bucket: clockvote.BucketWitness{Bucket: s.bucket, Dir: s.dir, Shared: state.Shared},
+	}
 	if s.clock, err = member.OpenClock(s.dir); err != nil {
 		return err
 	}
@@ -194,7 +198,7 @@ func (s *supervisor) run(ctx context.Context) error {
 	background.Go(func() { s.reviewSuspects(ctx) })
 	background.Go(func() { s.bucketRoute().watch(ctx) })
 	background.Go(func() { s.monitor(ctx) })
-	background.Go(func() { s.witnesses.watch(ctx, s.log) })
+	background.Go(func() { s.witnesses.Watch(ctx, s.log) })
 	background.Go(func() { s.finishRestart(ctx) })
 	background.Go(func() { s.followRevisions(ctx) })
 	s.services.tokens = etcdwatch.NewFlag(ctx, s.etcd, login.TokensPrefix)
@@ -271,7 +275,7 @@ func (s *supervisor) renewAtStart(ctx context.Context) error {
 		return err
 	}
 	if left := time.Until(s.expiry); left <= 0 || left > pki.Life {
-		s.witnesses.vote(ctx)
+		s.witnesses.Vote(ctx)
 	}
 	return s.renew(false)
 }
@@ -279,11 +283,11 @@ func (s *supervisor) renewAtStart(ctx context.Context) error {
 // renew renews the certificates that are due, or all.
 func (s *supervisor) renew(all bool) error {
 	now := time.Now().Round(0) // the wall clock, so that a suspension counts
-	verdict := s.witnesses.clock.Verdict()
+	verdict := s.witnesses.Clock.Verdict()
 	if !all && verdict == s.verdict && now.Sub(s.renewed).Abs() < time.Minute {
 		return nil
 	}
-	expiry, err := s.dir.Renew(s.state(), s.secrets.Authorities, s.witnesses.clock, all)
+	expiry, err := s.dir.Renew(s.state(), s.secrets.Authorities, s.witnesses.Clock, all)
 	if err != nil {
 		return fmt.Errorf("cannot renew certificates: %w", err)
 	}

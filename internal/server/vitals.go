@@ -17,6 +17,7 @@ import (
 	"github.com/redoubtdb/redoubt/internal/cadence"
 	"github.com/redoubtdb/redoubt/internal/health"
 	"github.com/redoubtdb/redoubt/internal/health/probe"
+	"github.com/redoubtdb/redoubt/internal/server/clockvote"
 	"github.com/redoubtdb/redoubt/internal/server/home"
 	"github.com/redoubtdb/redoubt/internal/server/member"
 	"github.com/redoubtdb/redoubt/internal/server/peer"
@@ -43,7 +44,7 @@ type meter struct {
 	refused  time.Time // since when heartbeats have failed
 	reading  time.Time // since when a read of the bucket has been in progress, or zero
 
-	bucketClock bucketClock
+	bucketClock clockvote.BucketClock
 }
 
 // handle adds the routes of health checks. complete adds what is not measured here.
@@ -55,7 +56,7 @@ func (m *meter) handle(server *peer.Server, dir home.Dir, complete func(*health.
 			return nil, nil
 		}
 		m.last.Age = time.Since(m.measured)
-		m.last.Time, m.last.BucketClock = time.Now(), m.bucketClock.offset()
+		m.last.Time, m.last.BucketClock = time.Now(), m.bucketClock.Offset()
 		m.last.Probes, m.last.Readiness = m.prober.Report(), m.readiness.report(time.Now())
 		complete(&m.last)
 		return new(m.last), nil

@@ -8,6 +8,7 @@ import (
 
 	"github.com/redoubtdb/redoubt/internal/base/wallclock"
 	"github.com/redoubtdb/redoubt/internal/crypto/pki"
+	"github.com/redoubtdb/redoubt/internal/server/clockvote"
 	"github.com/redoubtdb/redoubt/internal/server/home"
 	"github.com/redoubtdb/redoubt/internal/server/peer"
 	"github.com/redoubtdb/redoubt/internal/server/roster"
@@ -50,7 +51,7 @@ func TestCertificatesRenewThemselves(t *testing.T) {
 	} {
 		issued := time.Now().AddDate(0, 0, -c.days)
 		dir, state, cas := servertest.NewHome(t, issued)
-		s := &supervisor{dir: dir, secrets: home.Secrets{Authorities: cas}, renewed: time.Now().Add(-time.Hour), witnesses: witnesses{clock: c.clock}}
+		s := &supervisor{dir: dir, secrets: home.Secrets{Authorities: cas}, renewed: time.Now().Add(-time.Hour), witnesses: clockvote.Witnesses{Clock: c.clock}}
 		s.saved.Store(&state)
 		must(t, s.renew(false))
 		wantRenewed(t, dir, name, c.renewed, issued)
@@ -64,7 +65,7 @@ func TestExpiredCertificatesAreRenewedAtStartAfterAVote(t *testing.T) {
 	wantRenewed(t, dir, "before the vote", false, issued)
 	s := &supervisor{dir: dir, secrets: home.Secrets{Authorities: cas}}
 	s.saved.Store(&state)
-	s.witnesses = witnesses{clock: wallclock.New(nil, 0), state: s.state, bucket: bucketWitness{bucket: servertest.BucketAhead(t, 0)}, bucketClock: new(bucketClock)}
+	s.witnesses = clockvote.Witnesses{Clock: wallclock.New(nil, 0), State: s.state, Bucket: clockvote.BucketWitness{Bucket: servertest.BucketAhead(t, 0)}, BucketClock: new(clockvote.BucketClock)}
 	must(t, s.renewAtStart(t.Context()))
 	wantRenewed(t, dir, "after it", true, issued)
 }

@@ -63,6 +63,8 @@ var plan = []rule{
 	{pkg: "internal/dev", raceLater: true},
 	{pkg: "internal/server"},
 	{pkg: "internal/server/etcdstate"},
+	{pkg: "internal/server/clockvote"},
+	{pkg: "internal/server/takeover"},
 	{pkg: "internal/control/keywrap"},
 	{pkg: "internal/jobs/region", tests: "TestSwitchoverFromEitherRegion|TestBothRegionsArePromoted"},
 	{pkg: "internal/jobs/region", kind: compute}, // under virtual time

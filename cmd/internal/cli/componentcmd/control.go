@@ -33,6 +33,7 @@ import (
 	"github.com/redoubtdb/redoubt/internal/crypto/tlsfiles"
 	"github.com/redoubtdb/redoubt/internal/jobs/reshard"
 	"github.com/redoubtdb/redoubt/internal/server"
+	"github.com/redoubtdb/redoubt/internal/server/clockvote"
 	"github.com/redoubtdb/redoubt/internal/server/home"
 	"github.com/redoubtdb/redoubt/internal/telemetry/certexpiry"
 	"github.com/redoubtdb/redoubt/internal/telemetry/metricsserver"
@@ -215,7 +216,7 @@ func runControl(cmd *cobra.Command, o *controlOptions) (err error) {
 	defer release()
 	if o.serverDir != "" {
 		var stopWatching func()
-		if o.clock, stopWatching, err = server.WatchClock(ctx, home.Dir(o.serverDir)); err != nil {
+		if o.clock, stopWatching, err = clockvote.WatchClock(ctx, home.Dir(o.serverDir)); err != nil {
 			return fmt.Errorf("--clock-witnesses: %w", err)
 		}
 		defer stopWatching()

@@ -1,4 +1,4 @@
-package server
+package takeover
 
 import (
 	"maps"
@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/internal/server/founding"
-	"github.com/redoubtdb/redoubt/internal/server/home"
 	"github.com/redoubtdb/redoubt/internal/server/roster"
 	"github.com/redoubtdb/redoubt/internal/server/servertest"
 	"github.com/redoubtdb/redoubt/internal/test/bubble"
@@ -47,34 +46,12 @@ func TestHeartbeatRefusesATakeover(t *testing.T) {
 	must(t, new(founding.Beater).Beat(t.Context(), bucket, servertest.Voters(1, "a b c"), nil))
 	first, err := bucket.Heartbeats(t.Context())
 	must(t, err)
-	check := livenessCheck{first, time.Now().Add(-watchTime)}
-	must(t, check.run(t.Context(), bucket, servertest.Answering("c"), 0))
+	check := LivenessCheck{first, time.Now().Add(-WatchTime)}
+	must(t, check.Run(t.Context(), bucket, servertest.Answering("c"), 0))
 	must(t, new(founding.Beater).Beat(t.Context(), bucket, servertest.Voters(1, "a b c"), nil))
-	if err := check.run(t.Context(), bucket, servertest.Answering("c"), 0); !roster.IsRefusal(err) || !strings.Contains(err.Error(), "among a (127.0.0.1), b (127.0.0.1), and") {
+	if err := check.Run(t.Context(), bucket, servertest.Answering("c"), 0); !roster.IsRefusal(err) || !strings.Contains(err.Error(), "among a (127.0.0.1), b (127.0.0.1), and") {
 		t.Errorf("got %v", err)
 	}
-}
-
-func TestStaleCopyIsRefusedWithoutThePresentEndpoint(t *testing.T) {
-	ctx, s3, v := t.Context(), stores.StartVersityGW(t), servertest.Voters(1, "a")
-	open := func(secret string) founding.Bucket {
-		b, err := founding.Open(ctx, s3segments.Config{URL: s3.URL("prod"), Endpoint: s3.Endpoint, Region: s3.Region, PathStyle: true, AccessKey: s3.AccessKey, SecretKey: secret})
-		must(t, err)
-		t.Cleanup(func() { b.Close() })
-		return b
-	}
-	s := &supervisor{self: v.Machines[0], bucket: open("revoked"), etcd: stores.StartEtcd(t, 1, stores.EtcdOptions{}).Client(t)}
-	s.saved.Store(&home.State{View: v})
-	other, shared := open(s3.SecretKey), home.Shared{StoreEndpoint: s3.Endpoint}
-	must(t, new(founding.Beater).Beat(ctx, other, v, nil))
-	for _, why := range []string{"neither", "a copy"} {
-		if err := s.checkSameBucket(ctx, other, shared); !roster.IsRefusal(err) || !strings.Contains(err.Error(), why) {
-			t.Errorf("got %v, want %q", err, why)
-		}
-		must(t, roster.RecordHeartbeat(ctx, s.etcd, time.Now()))
-	}
-	must(t, new(founding.Beater).Beat(ctx, other, v, nil))
-	must(t, s.checkSameBucket(ctx, other, shared))
 }
 
 func TestMirrorsReportRefusesARebuild(t *testing.T) {
@@ -89,10 +66,10 @@ func TestMirrorsReportRefusesARebuild(t *testing.T) {
 			return bucket.Folder("shop").Put(t.Context(), snapshot.MirrorHeartbeatKey, []byte(body), s3segments.PutOptions{})
 		}
 		must(t, report())
-		must(t, checkMirrorsSilent(t.Context(), bucket, []string{"shop"}))
+		must(t, CheckMirrorsSilent(t.Context(), bucket, []string{"shop"}))
 		reported := make(chan error, 1)
-		time.AfterFunc(watchTime/2, func() { reported <- report() })
-		if err := checkMirrorsSilent(t.Context(), bucket, []string{"shop"}); !roster.IsRefusal(err) {
+		time.AfterFunc(WatchTime/2, func() { reported <- report() })
+		if err := CheckMirrorsSilent(t.Context(), bucket, []string{"shop"}); !roster.IsRefusal(err) {
 			t.Errorf("got %v", err)
 		}
 		must(t, <-reported)

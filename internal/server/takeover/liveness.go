@@ -1,4 +1,4 @@
-package server
+package takeover
 
 import (
 	"context"
@@ -14,8 +14,8 @@ import (
 	"github.com/redoubtdb/redoubt/internal/server/timing"
 )
 
-// watchTime is how long heartbeats must stay unchanged before a takeover. It covers an election between two of them.
-const watchTime = 3 * founding.HeartbeatEvery
+// WatchTime is how long heartbeats must stay unchanged before a takeover. It covers an election between two of them.
+const WatchTime = 3 * founding.HeartbeatEvery
 
 // rivals returns the generations that may have a quorum out of a survey's reach, with their silent voters. own is
 // the generation that the caller is recovering into, or 0. A generation that has been replaced has no veto.
@@ -30,14 +30,14 @@ func rivals(beats founding.Heartbeats, s roster.Survey, own int) map[int][]roste
 	return all
 }
 
-// livenessCheck refuses a takeover from a quorum that writes heartbeats, whatever the operator has consented to.
-type livenessCheck struct {
+// LivenessCheck refuses a takeover from a quorum that writes heartbeats, whatever the operator has consented to.
+type LivenessCheck struct {
 	first founding.Heartbeats
 	since time.Time
 }
 
-// read returns the heartbeats. Its first call begins the watch.
-func (c *livenessCheck) read(ctx context.Context, bucket founding.Bucket) (founding.Heartbeats, error) {
+// Read returns the heartbeats. Its first call begins the watch.
+func (c *LivenessCheck) Read(ctx context.Context, bucket founding.Bucket) (founding.Heartbeats, error) {
 	beats, err := bucket.Heartbeats(ctx)
 	if err == nil && c.first == nil {
 		c.first, c.since = beats, time.Now()
@@ -45,11 +45,11 @@ func (c *livenessCheck) read(ctx context.Context, bucket founding.Bucket) (found
 	return beats, err
 }
 
-// run waits only for what is left of watchTime. The survey and own are as for rivals.
-func (c *livenessCheck) run(ctx context.Context, bucket founding.Bucket, s roster.Survey, own int) error {
+// Run waits only for what is left of WatchTime. The survey and own are as for rivals.
+func (c *LivenessCheck) Run(ctx context.Context, bucket founding.Bucket, s roster.Survey, own int) error {
 	for {
 		asked := time.Now()
-		beats, err := c.read(ctx, bucket)
+		beats, err := c.Read(ctx, bucket)
 		if err != nil {
 			return err
 		}
@@ -59,7 +59,7 @@ func (c *livenessCheck) run(ctx context.Context, bucket founding.Bucket, s roste
 				return refuseTakeover(silent)
 			}
 		}
-		if len(watched) == 0 || asked.Sub(c.since) >= watchTime {
+		if len(watched) == 0 || asked.Sub(c.since) >= WatchTime {
 			return nil
 		}
 		if err := backoff.Sleep(ctx, timing.Tick); err != nil {
@@ -78,8 +78,8 @@ func refuseTakeover(voters []roster.Machine) error {
 		"on them, or revoke their access to the bucket. If they were rebuilt to replace this machine, leave them running and stop this one", strings.Join(names, ", "))
 }
 
-// checkMirrorsSilent refuses a rebuild from mirrors whose source still reports to them within watchTime.
-func checkMirrorsSilent(ctx context.Context, bucket founding.Bucket, clusters []string) error {
+// CheckMirrorsSilent refuses a rebuild from mirrors whose source still reports to them within WatchTime.
+func CheckMirrorsSilent(ctx context.Context, bucket founding.Bucket, clusters []string) error {
 	first := map[string]time.Time{}
 	for since := (time.Time{}); ; {
 		asked := time.Now()
@@ -98,34 +98,11 @@ func checkMirrorsSilent(ctx context.Context, bucket founding.Bucket, clusters []
 		}
 		if since.IsZero() {
 			since = time.Now()
-		} else if asked.Sub(since) >= watchTime {
+		} else if asked.Sub(since) >= WatchTime {
 			return nil
 		}
 		if err := backoff.Sleep(ctx, timing.Tick); err != nil {
 			return err
 		}
 	}
-}
-
-// CheckAbandoned returns a Refusal if servers that this machine cannot reach have a quorum. It changes nothing. The
-// first call may take a quarter of a minute.
-func (in *Installation) CheckAbandoned(ctx context.Context) error {
-	return in.checkAbandoned(ctx, in.Survey)
-}
-
-func (in *Installation) checkAbandoned(ctx context.Context, survey func(context.Context) (roster.Survey, bool)) error {
-	bucket, err := founding.Open(ctx, in.Dir.StoreConfig(in.State.Shared))
-	if err != nil {
-		return err
-	}
-	defer bucket.Close()
-	if _, err := in.liveness.read(ctx, bucket); err != nil { // the watch runs while the survey waits for silent servers
-		return err
-	}
-	s, quorum := survey(ctx)
-	own := 0
-	if quorum {
-		own = s.Generation
-	}
-	return in.liveness.run(ctx, bucket, s, own)
 }

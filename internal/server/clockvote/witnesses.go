@@ -1,4 +1,4 @@
-package server
+package clockvote
 
 import (
 	"cmp"
@@ -13,6 +13,7 @@ import (
 	"github.com/redoubtdb/redoubt/internal/server/founding"
 	"github.com/redoubtdb/redoubt/internal/server/home"
 	"github.com/redoubtdb/redoubt/internal/server/peer"
+	"github.com/redoubtdb/redoubt/internal/server/roster"
 	"github.com/redoubtdb/redoubt/internal/server/timing"
 )
 
@@ -20,18 +21,18 @@ const (
 	// A clock is compared every voteEvery while it is confirmed, otherwise every revoteEvery, and at once after a step.
 	voteEvery   = time.Minute
 	revoteEvery = 10 * time.Second
-	// stepPatience is how long a step waits for a witness, before it is believed.
-	stepPatience = 30 * time.Second
+	// StepPatience is how long a step waits for a witness, before it is believed.
+	StepPatience = 30 * time.Second
 )
 
-// witnesses compares a process's wall clock with those of the other servers and the bucket. It needs neither etcd nor
+// Witnesses compares a process's wall clock with those of the other servers and the bucket. It needs neither etcd nor
 // a valid certificate, because a wrong clock takes both away.
-type witnesses struct {
-	clock       *wallclock.Clock
-	state       func() home.State
-	peers       peer.Client
-	bucket      bucketWitness
-	bucketClock *bucketClock
+type Witnesses struct {
+	Clock       *wallclock.Clock
+	State       func() home.State
+	Peers       peer.Client
+	Bucket      BucketWitness
+	BucketClock *BucketClock
 }
 
 // WatchClock returns the clock for a child of the server in dir, after a first vote. It is checked until stop is called.
@@ -50,25 +51,25 @@ func WatchClock(ctx context.Context, dir home.Dir) (_ *wallclock.Clock, stop fun
 		}
 		return first
 	}
-	w := witnesses{wallclock.New(nil, stepPatience), state, peer.NewClient(dir), bucketWitness{bucket, dir, first.Shared}, new(bucketClock)}
-	w.vote(ctx)
+	w := Witnesses{wallclock.New(nil, StepPatience), state, peer.NewClient(dir), BucketWitness{bucket, dir, first.Shared}, new(BucketClock)}
+	w.Vote(ctx)
 	ctx, cancel := context.WithCancel(ctx)
 	var watching sync.WaitGroup
 	watching.Go(func() {
 		defer bucket.Close()
-		w.watch(ctx, slog.New(slog.DiscardHandler)) // the server reports the same clock
+		w.Watch(ctx, slog.New(slog.DiscardHandler)) // the server reports the same clock
 	})
-	return w.clock, func() { cancel(); watching.Wait() }, nil
+	return w.Clock, func() { cancel(); watching.Wait() }, nil
 }
 
-// watch votes whenever that is due, until ctx ends.
-func (w witnesses) watch(ctx context.Context, log *slog.Logger) {
+// Watch votes whenever that is due, until ctx ends.
+func (w Witnesses) Watch(ctx context.Context, log *slog.Logger) {
 	for voted, wrong := time.Now(), false; ctx.Err() == nil; _ = cadence.Sleep(ctx, timing.Tick/2) {
-		if v, age := w.clock.Verdict(), time.Since(voted); v == wallclock.Unchecked || age > voteEvery || v != wallclock.Confirmed && age > revoteEvery {
-			w.vote(ctx)
+		if v, age := w.Clock.Verdict(), time.Since(voted); v == wallclock.Unchecked || age > voteEvery || v != wallclock.Confirmed && age > revoteEvery {
+			w.Vote(ctx)
 			voted = time.Now()
 		}
-		switch v, skew := w.clock.Status(); {
+		switch v, skew := w.Clock.Status(); {
 		case v.Outvoted() && !wrong:
 			wrong = true
 			var names []string
@@ -83,12 +84,13 @@ func (w witnesses) watch(ctx context.Context, log *slog.Logger) {
 	}
 }
 
-func (w witnesses) vote(ctx context.Context) (wallclock.Verdict, wallclock.Skew) {
-	return w.clock.Check(func() []wallclock.Reading { return w.read(ctx) })
+// Vote compares the clocks now.
+func (w Witnesses) Vote(ctx context.Context) (wallclock.Verdict, wallclock.Skew) {
+	return w.Clock.Check(func() []wallclock.Reading { return w.read(ctx) })
 }
 
 // read returns the clocks that answer.
-func (w witnesses) read(ctx context.Context) (all []wallclock.Reading) {
+func (w Witnesses) read(ctx context.Context) (all []wallclock.Reading) {
 	var mu sync.Mutex
 	add := func(name string, o wallclock.Offset) {
 		mu.Lock()
@@ -96,7 +98,7 @@ func (w witnesses) read(ctx context.Context) (all []wallclock.Reading) {
 		all = append(all, wallclock.Reading{Name: name, Offset: o})
 	}
 	var asking sync.WaitGroup
-	state := w.state()
+	state := w.State()
 	for _, m := range state.View.Machines {
 		if m.ID == state.Self.ID {
 			continue
@@ -104,16 +106,31 @@ func (w witnesses) read(ctx context.Context) (all []wallclock.Reading) {
 		asking.Go(func() {
 			ctx, cancel := context.WithTimeout(ctx, timing.EtcdTimeout)
 			defer cancel()
-			if o, err := w.peers.Clock(ctx, m); err == nil {
+			if o, err := w.Peers.Clock(ctx, m); err == nil {
 				add(m.Name, o)
 			}
 		})
 	}
 	// An old reading can confirm a clock, but cannot tell a wrong step from a suspension.
-	if fresh, o := w.bucketClock.refresh(ctx, w.bucket), w.bucketClock.offset(); o != nil && (fresh || o.Agrees()) {
+	if fresh, o := w.BucketClock.Refresh(ctx, w.Bucket), w.BucketClock.Offset(); o != nil && (fresh || o.Agrees()) {
 		add(wallclock.Bucket, *o)
 	}
 	asking.Wait()
 	slices.SortFunc(all, func(a, b wallclock.Reading) int { return cmp.Compare(a.Name, b.Name) })
 	return all
+}
+
+// Advice is for a clock that is wrong.
+const Advice = "Correct the clock, for example with `timedatectl set-ntp true`"
+
+// CheckClockForIssuing refuses an operator's request for certificates while the clock is not believed.
+func (w Witnesses) CheckClockForIssuing(ctx context.Context) error {
+	if !w.Clock.Verdict().Believed() {
+		w.Vote(ctx) // it may have just been corrected
+	}
+	if w.Clock.Verdict().Believed() {
+		return nil
+	}
+	return roster.Refusef("server %s issues no certificates while its clock shows %s instead of %s. %s",
+		w.State().Self.Name, time.Now().UTC().Format(time.RFC3339), w.Clock.Agreed().UTC().Format(time.RFC3339), Advice)
 }
