@@ -155,3 +155,15 @@ func (s *supervisor) checkRegionHolds(ctx context.Context, mirrorStore, key stri
 	}
 	return err
 }
+
+// withBucketOf is founding.WithBucket for a revision, which must also lead to the same bucket as before. use may be nil.
+func (s *supervisor) withBucketOf(ctx context.Context, next home.Secrets, use func(founding.Bucket, *founding.Record) error) error {
+	state := s.state()
+	state.Shared = next.Amend(state.Shared)
+	return founding.WithBucket(ctx, s.dir, state, next, func(bucket founding.Bucket, record *founding.Record) error {
+		if err := s.checkSameBucket(ctx, bucket, state.Shared); err != nil || use == nil {
+			return err
+		}
+		return use(bucket, record)
+	})
+}

@@ -33,7 +33,7 @@ type coordinator struct {
 	self   roster.Machine
 	local  member.Local
 	peers  peer.Client
-	hints  *hintCache
+	hints  *founding.HintCache
 	events *store.Events
 	log    *slog.Logger
 	newer  *atomic.Pointer[roster.View] // see supervisor
@@ -96,7 +96,7 @@ func (c coordinator) changeMembers(ctx context.Context) error {
 	case roster.Promote:
 		// From now on, a copy of a sole voter's data would be a second quorum.
 		if len(s.With(roster.Voter)) == 1 {
-			err = c.hints.beat(ctx, s.View, c.self)
+			err = c.hints.Beat(ctx, s.View, c.self)
 		}
 		if err == nil {
 			_, err = c.local.MemberPromote(ctx, target.ID)
@@ -190,7 +190,7 @@ func (c coordinator) heartbeat(report func(error)) func(context.Context) error {
 		}
 		if known.Follows() || !etcdstate.Leads(ctx, c.local) {
 			saved = roster.View{}
-			c.hints.yield()
+			c.hints.Yield()
 			report(nil)
 			return nil
 		}
@@ -201,8 +201,8 @@ func (c coordinator) heartbeat(report func(error)) func(context.Context) error {
 		ctx, cancel := context.WithTimeout(ctx, founding.HeartbeatEvery)
 		defer cancel()
 		began := time.Now()
-		if err = c.hints.beat(ctx, v, c.self); err == nil && !slices.Equal(v.Machines, saved.Machines) {
-			err = c.hints.bucket.SaveMachines(ctx, v.Machines)
+		if err = c.hints.Beat(ctx, v, c.self); err == nil && !slices.Equal(v.Machines, saved.Machines) {
+			err = c.hints.Bucket.SaveMachines(ctx, v.Machines)
 		}
 		if report(err); err == nil {
 			saved, last = v, began.Add(-timing.Tick/2) // so that the next one does not just miss its tick
@@ -211,3 +211,24 @@ func (c coordinator) heartbeat(report func(error)) func(context.Context) error {
 		return err
 	}
 }
+
+// keepRecords stores what a recovery and a rebuild need again, after the bucket was emptied.
+func (s *supervisor) keepRecords(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, recordsEvery)
+	defer cancel()
+	if s.newer.Load() != nil || !etcdstate.Leads(ctx, s.local) {
+		return nil
+	}
+	secrets, err := s.dir.Secrets()
+	if err != nil {
+		return err
+	}
+	restored, err := founding.RestoreRecords(ctx, s.bucket, s.state(), secrets)
+	if restored {
+		s.log.Warn("the bucket had lost the installation's record, which was stored again")
+	}
+	return err
+}
+
+// recordsEvery is how often etcd's leader checks that the bucket still has the installation's record.
+const recordsEvery = time.Minute

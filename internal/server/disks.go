@@ -6,8 +6,7 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/internal/history/rescue"
-	"github.com/redoubtdb/redoubt/internal/jobs/recovery/etcddisk"
-	"github.com/redoubtdb/redoubt/internal/server/home"
+	"github.com/redoubtdb/redoubt/internal/server/member"
 	"github.com/redoubtdb/redoubt/internal/server/peer"
 )
 
@@ -26,7 +25,7 @@ func (in *Installation) OldDisks(ctx context.Context) (all []rescue.Disk, skippe
 		var err error
 		switch {
 		case m.ID == in.State.Self.ID: // its supervisor may be older than this command
-			disks, err = readOldDisks(ctx, in.Dir)
+			disks, err = member.ReadOldDisks(ctx, in.Dir)
 		case up || upAgain:
 			asking, cancel := context.WithTimeout(ctx, diskTimeout)
 			disks, err = peer.OldDisks.Call(asking, in.peers, m, peer.None{})
@@ -45,18 +44,4 @@ func (in *Installation) OldDisks(ctx context.Context) (all []rescue.Disk, skippe
 		}
 	}
 	return all, skipped
-}
-
-func (s *supervisor) oldDisks(ctx context.Context, _ peer.None) ([]rescue.Disk, error) {
-	return readOldDisks(ctx, s.dir)
-}
-
-func readOldDisks(ctx context.Context, dir home.Dir) (disks []rescue.Disk, _ error) {
-	paths, err := dir.Asides()
-	for _, path := range paths {
-		if etcddisk.Exists(path) {
-			disks = append(disks, etcddisk.Read(ctx, path, dir.Path(home.Temp)))
-		}
-	}
-	return disks, err
 }

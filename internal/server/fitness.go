@@ -82,7 +82,7 @@ func (s *supervisor) describeMoves(v *health.Vitals) {
 func (s *supervisor) fitness() rolemove.Report {
 	status, r := s.status.Load(), s.meter.fitness()
 	r.Machine, r.Attempts = s.self.Name, s.moves.recent()
-	r.MovesOff, r.Stopping = status.Settings.AutomaticMoves != roster.MovesOn, status.Problem == stoppingProblem
+	r.MovesOff, r.Stopping = status.Settings.AutomaticMoves != roster.MovesOn, status.Problem == roster.StoppingProblem
 	r.EtcdStalled = !status.Quorum || status.Serving == 0
 	if why := s.withdrawn.Load(); why != nil {
 		r.Withdrawn = *why

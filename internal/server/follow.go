@@ -67,7 +67,7 @@ func (s *supervisor) pointTo(v roster.View) error {
 
 // replaced reports whether a finished recovery has replaced a generation.
 func (s *supervisor) replaced(generation int) bool {
-	hints, _ := s.hints.get() // then nothing is known
+	hints, _ := s.hints.Get() // then nothing is known
 	return hints.Heartbeats.Established() > generation
 }
 

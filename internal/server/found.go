@@ -8,9 +8,7 @@ import (
 	"fmt"
 	"io/fs"
 	"log/slog"
-	"maps"
 	"os"
-	"slices"
 	"strings"
 	"time"
 
@@ -205,7 +203,7 @@ func (s *setup) inheritSecrets(ctx context.Context, origin founding.Origin, keys
 		return err
 	}
 	left := stored.Options().Unportable(s.state.Shared, len(origin.Mirrors) > 0)
-	s.secrets = rebuilt(stored, latest.Key.Key, s.secrets, s.request.Shared)
+	s.secrets = home.Rebuilt(stored, latest.Key.Key, s.secrets, s.request.Shared)
 	for _, name := range left {
 		s.log.Warn("the rebuild does not restore this setting: if you still need it, repeat it with `redoubt server set`", "name", name, "was", s.secrets.Settings[name])
 		delete(s.secrets.Settings, name)
@@ -214,29 +212,6 @@ func (s *setup) inheritSecrets(ctx context.Context, origin founding.Origin, keys
 		s.log.Warn("the key file lacks keys that the installation had, and cannot open what those have encrypted", "had", stored.HeldKeys)
 	}
 	return nil
-}
-
-// rebuilt completes a stored revision with the given key file. The rebuild has its own way to the bucket, and its
-// flags win.
-func rebuilt(stored home.Secrets, masterKey string, given home.Secrets, flags home.Shared) home.Secrets {
-	file := given.KeyFile()
-	if stored.MasterKey = given.MasterKey; file.Keys().ID() != masterKey {
-		used, others := file.Split(masterKey)
-		stored.MasterKey = used.With(others).Encode()
-	}
-	if !file.Has(stored.NextKey) {
-		stored.NextKey = ""
-	}
-	stored.HeldKeys = slices.DeleteFunc(slices.Clone(stored.HeldKeys), func(id string) bool { return !file.Has(id) })
-	kept := map[string]bool{"endpoint-address": flags.EndpointAddress == "", "store-encryption": flags.StoreEncryption == "", "store-kms-key": flags.StoreEncryption == ""}
-	kept[home.FormerSetting] = true // clients may still use them
-	kept[home.MovesSetting] = true
-	for name := range stored.Options().All() {
-		kept[name] = true // without its mirror stores, a region would neither mirror nor notice that the other was promoted
-	}
-	stored.Settings = maps.Clone(stored.Settings)
-	maps.DeleteFunc(stored.Settings, func(name, _ string) bool { return !kept[name] })
-	return stored
 }
 
 // openKey opens the requested master key, or else fallback. The content of a key file becomes part of the secrets.

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/control/spec"
+	"github.com/redoubtdb/redoubt/internal/history/rescue"
 	"github.com/redoubtdb/redoubt/internal/server/etcdstate"
 	"github.com/redoubtdb/redoubt/internal/server/member"
 	"github.com/redoubtdb/redoubt/internal/server/peer"
@@ -36,7 +37,7 @@ func (s *supervisor) listen() (stop func(), err error) {
 	peer.Suspect.Handle(server, s.hearComplaint)
 	peer.Reach.Handle(server, answerReach)
 	peer.Trial.Handle(server, s.answerTrial)
-	peer.OldDisks.Handle(server, s.oldDisks)
+	peer.OldDisks.Handle(server, func(ctx context.Context, _ peer.None) ([]rescue.Disk, error) { return member.ReadOldDisks(ctx, s.dir) })
 	peer.Preflight.Handle(server, s.answerPreflight)
 	peer.Restart.Handle(server, func(ctx context.Context, _ peer.None) (peer.None, error) {
 		if _, err := s.answerPreflight(ctx, peer.Proposal{Restart: true}); err != nil {

@@ -95,8 +95,8 @@ func (s *supervisor) shutDown(ctx context.Context, cause error) (err error) {
 	defer s.mu.Unlock()
 	s.stopped = true
 	last := s.status.Load()
-	s.publish(roster.Status{HasData: last.HasData}, errors.New(stoppingProblem))
-	removed, restart := errors.Is(cause, ErrRemoved), errors.Is(cause, ErrRestart)
+	s.publish(roster.Status{HasData: last.HasData}, errors.New(roster.StoppingProblem))
+	removed, restart := errors.Is(cause, roster.ErrRemoved), errors.Is(cause, ErrRestart)
 	if last.Quorum && !removed {
 		// etcd's leader moves first, because primaries follow it.
 		if err := errors.Join(s.coordinator().resign(ctx), handOver(ctx, s.etcd, s.dir, s.self.Name, s.cfg.StopNodes && !restart, s.log)); err != nil {

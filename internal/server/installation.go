@@ -93,7 +93,7 @@ func (in *Installation) Survey(ctx context.Context) (s roster.Survey, quorum boo
 }
 
 // NoQuorumAdvice says what to do about an etcd without a quorum.
-const NoQuorumAdvice = "start the servers that are down. If most voters run from old copies, or they or their data are lost for good, run `redoubt recover --all`.\n" + moveAdvice
+const NoQuorumAdvice = "start the servers that are down. If most voters run from old copies, or they or their data are lost for good, run `redoubt recover --all`.\n" + roster.MoveAdvice
 
 const refuseNoQuorum = roster.Refusal("etcd has no quorum: " + NoQuorumAdvice)
 
@@ -221,7 +221,7 @@ func (in *Installation) await(ctx context.Context, m roster.Machine, previous ti
 		switch status = s.Statuses[m.ID]; {
 		case !s.Up(m):
 			if state, _ := in.Dir.Load(); state.Removed {
-				return ErrRemoved
+				return roster.ErrRemoved
 			}
 			return fmt.Errorf("server %s does not answer yet", m.Name)
 		case status.Started.Equal(previous):

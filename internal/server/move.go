@@ -13,9 +13,6 @@ import (
 	"github.com/redoubtdb/redoubt/internal/server/timing"
 )
 
-// moveAdvice is for a machine that may have lost its address.
-const moveAdvice = "If a machine's address has changed, stop its server and run `redoubt server --address NEW` on it"
-
 // checkMove refuses an address that the machine does not have, and a copy of a server that is still running.
 func checkMove(ctx context.Context, dir home.Dir, from roster.Machine, to home.State) error {
 	if err := cmp.Or(checkMachine(to.Self), checkPorts(to)); err != nil {
@@ -36,7 +33,7 @@ func checkMove(ctx context.Context, dir home.Dir, from roster.Machine, to home.S
 func (s *supervisor) recordAddress(ctx context.Context, v roster.View) (roster.View, error) {
 	if record, _ := v.ByID(s.self.ID); !s.state().Moved {
 		return v, fmt.Errorf("server %s has moved to %s since this directory was in use. If it no longer runs there, run `redoubt server remove %[1]s` on "+
-			"another server. To use this machine, %[3]s", record.Name, record.At(record.EtcdPort), fmt.Sprintf(rejoinAdvice, s.dir))
+			"another server. To use this machine, %[3]s", record.Name, record.At(record.EtcdPort), fmt.Sprintf(home.RejoinAdvice, s.dir))
 	}
 	ctx, cancel := context.WithTimeout(ctx, timing.ChangeTimeout)
 	defer cancel()

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/control/fleet"
-	"github.com/redoubtdb/redoubt/internal/server/home"
+	"github.com/redoubtdb/redoubt/internal/server/founding"
 	"github.com/redoubtdb/redoubt/internal/server/peer"
 	"github.com/redoubtdb/redoubt/internal/server/process"
 	"github.com/redoubtdb/redoubt/internal/server/roster"
@@ -95,7 +95,7 @@ func (s *supervisor) answerPreflight(ctx context.Context, p peer.Proposal) (o pe
 			return o, err
 		}
 	}
-	if _, shares := next.SharedKey(); sameBucketAccess(was, shared) && (!shares || reflect.DeepEqual(next.AccessKey, present.AccessKey)) {
+	if _, shares := next.SharedKey(); founding.SameBucketAccess(was, shared) && (!shares || reflect.DeepEqual(next.AccessKey, present.AccessKey)) {
 		return o, nil
 	}
 	limited, cancel := context.WithTimeout(ctx, 2*timing.ChangeTimeout)
@@ -109,11 +109,6 @@ func (s *supervisor) answerPreflight(ctx context.Context, p peer.Proposal) (o pe
 		o.NoBucket, err = err.Error(), nil
 	}
 	return o, err
-}
-
-func sameBucketAccess(a, b home.Shared) bool {
-	return a.StoreEndpoint == b.StoreEndpoint && a.StorePathStyle == b.StorePathStyle && a.StoreCA == b.StoreCA && a.Region == b.Region &&
-		a.StoreEncryption == b.StoreEncryption && a.StoreKMSKey == b.StoreKMSKey
 }
 
 // checkStart asks the installed program whether it would start in this server's place, with a revision's settings.

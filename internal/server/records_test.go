@@ -27,7 +27,7 @@ func TestEmptiedBucketGetsItsRecordsAgain(t *testing.T) {
 			state.Shared.Key, state.Shared.FinalSnapshots = "file:/master.key", true
 			state.Shared.MemoryReserve = memoryReserve
 			for _, state.View.Generation = range []int{2, 3} { // the second finds a record
-				if restored, err := restoreRecords(ctx, bucket, state, secrets); err != nil || restored != (state.View.Generation == 2) {
+				if restored, err := founding.RestoreRecords(ctx, bucket, state, secrets); err != nil || restored != (state.View.Generation == 2) {
 					t.Fatalf("generation %d: %v, %v", state.View.Generation, restored, err)
 				}
 			}

@@ -210,6 +210,6 @@ func (s *supervisor) refuseMissedCAs() error {
 	if !s.revision.missedCAs.Load() {
 		return nil
 	}
-	return roster.Refusef("the CAs were rotated since this directory was in use. Run `redoubt server remove %s` on another server, "+rejoinAdvice+
+	return roster.Refusef("the CAs were rotated since this directory was in use. Run `redoubt server remove %s` on another server, "+home.RejoinAdvice+
 		". If no other server is left, use --init --rebuild instead", s.self.Name, s.dir)
 }

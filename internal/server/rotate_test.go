@@ -117,7 +117,7 @@ func TestFormerKeyRevealsNoNewerSecret(t *testing.T) {
 
 	// A rebuild works with either file, and does not use the new key early.
 	for next, file := range map[string]masterkey.File{"": r.KeyFile(), staged.NextKey: nextKeyFile(staged)} {
-		s := rebuilt(stored, revision.Key.Key, home.Secrets{MasterKey: file.Encode()}, home.Shared{})
+		s := home.Rebuilt(stored, revision.Key.Key, home.Secrets{MasterKey: file.Encode()}, home.Shared{})
 		if s.NextKey != next || s.KeyFile().Keys().ID() != r.KeyFile().Keys().ID() || s.Amend(home.Shared{}) != (home.Shared{EndpointAddress: "db"}) {
 			t.Errorf("got %+v", s.Amendments)
 		}
@@ -131,7 +131,7 @@ func TestFormerKeyRevealsNoNewerSecret(t *testing.T) {
 func TestRebuildKeepsOptions(t *testing.T) {
 	stored := newRotation(t).Secrets
 	stored.Settings = map[string]string{home.MirrorStore + "west": "s3://west/prod", "segment-age": "1s", home.MovesSetting: "off"}
-	if got := rebuilt(stored, stored.KeyFile().Keys().ID(), stored, home.Shared{}); !maps.Equal(got.Settings, stored.Settings) {
+	if got := home.Rebuilt(stored, stored.KeyFile().Keys().ID(), stored, home.Shared{}); !maps.Equal(got.Settings, stored.Settings) {
 		t.Errorf("got %v", got.Settings)
 	}
 }

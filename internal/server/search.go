@@ -16,9 +16,6 @@ import (
 	"github.com/redoubtdb/redoubt/internal/server/timing"
 )
 
-// rejoinAdvice takes the server's directory.
-const rejoinAdvice = "stop it and its nodes, move %s away, and join again"
-
 // locate asks the machines of a view, and those that only the hints know. The survey has each where it has answered.
 func (s *supervisor) locate(ctx context.Context, known roster.View, hints founding.Hints) (roster.Survey, roster.Absence) {
 	survey, absence := s.peers.Survey(ctx, known)
@@ -64,7 +61,7 @@ func newestView(self roster.Machine, s roster.Survey, beats founding.Heartbeats)
 // vet compares the machine's data with what the bucket and other machines know, before its member first runs. It
 // returns an error until one of them has answered. A plain restart needs neither, so it works in an outage of S3.
 func (s *supervisor) vet(ctx context.Context) error {
-	hints, noBucket := s.hints.get()
+	hints, noBucket := s.hints.Get()
 	if noBucket != nil && time.Since(s.started) < timing.EtcdTimeout {
 		return errStarting
 	}
@@ -107,11 +104,11 @@ func (s *supervisor) adopt(survey roster.Survey, hints founding.Hints) error {
 
 // search finds out why etcd does not answer this machine, and returns that. unread is etcd's error, if any.
 func (s *supervisor) search(ctx context.Context, known roster.View, unread error) error {
-	hints, _ := s.hints.get() // it does without
+	hints, _ := s.hints.Get() // it does without
 	survey, absence := s.locate(ctx, known, hints)
 	if absence.ProvesRemoval(s.self.ID, known) {
-		s.exit(ErrRemoved)
-		return ErrRemoved
+		s.exit(roster.ErrRemoved)
+		return roster.ErrRemoved
 	}
 	if err := s.adopt(survey, hints); err != nil {
 		return err
@@ -127,7 +124,7 @@ func (s *supervisor) search(ctx context.Context, known roster.View, unread error
 	_, recovered := hints.Heartbeats[established].View.ByID(s.self.ID)
 	switch lost, _ := survey.QuorumIsGone(); {
 	case established > known.Generation && !recovered, absence.Generation > known.Generation && !hints.Heartbeats[absence.Generation].View.Recovering:
-		return fmt.Errorf("the installation was recovered without this machine: "+rejoinAdvice, s.dir)
+		return fmt.Errorf("the installation was recovered without this machine: "+home.RejoinAdvice, s.dir)
 	case found > 0 && unread != nil:
 		return cmp.Or(s.refuseMissedCAs(), fmt.Errorf("%w, which another server reaches: %w", etcdstate.ErrNoQuorum, unread))
 	case found > 0:
@@ -135,7 +132,7 @@ func (s *supervisor) search(ctx context.Context, known roster.View, unread error
 		return errors.New("a recovery has replaced its etcd: waiting for the servers of the new one")
 	case absence.Generation == known.Generation:
 		return fmt.Errorf("another server does not list this machine, and has no record of its removal. If that server runs from an old copy of its "+
-			"directory, stop it. If you have removed this machine, "+rejoinAdvice, s.dir)
+			"directory, stop it. If you have removed this machine, "+home.RejoinAdvice, s.dir)
 	case lost:
 		return cmp.Or(s.refuseMissedCAs(), errors.New("etcd's data is lost, or is an old copy: run `redoubt recover --all` on one server"))
 	}

@@ -52,10 +52,10 @@ func (c StartCheck) Rehearse(ctx context.Context, dir home.Dir, r Request) (was,
 	if err := cmp.Or(checkStays(was.Self, next.Self), checkMemory(was.Settings.Memory, next.Settings.Memory, c.Nodes), checkFiles(next.Settings)); err != nil {
 		return was, next, err
 	}
-	if !sameBucketAccess(secrets.Amend(was.Shared), next.Shared) { // the machine's own flags have changed
+	if !founding.SameBucketAccess(secrets.Amend(was.Shared), next.Shared) { // the machine's own flags have changed
 		ctx, cancel := context.WithTimeout(ctx, timing.ChangeTimeout)
 		defer cancel()
-		err = withBucket(ctx, dir, next, secrets, func(founding.Bucket, *founding.Record) error { return nil })
+		err = founding.WithBucket(ctx, dir, next, secrets, func(founding.Bucket, *founding.Record) error { return nil })
 	}
 	if was.Shared.StoreCA == "" {
 		next.Shared.StoreCA = "" // its file does not exist yet

@@ -40,17 +40,11 @@ import (
 	"github.com/redoubtdb/redoubt/s3segments"
 )
 
-const (
-	stoppingProblem = "stopping" // the problem of a machine that shuts down
-
-	noBucketAdvice = "cannot read the bucket (the service takes credentials from /etc/redoubt/env, and any proxy too)"
-)
+const noBucketAdvice = "cannot read the bucket (the service takes credentials from /etc/redoubt/env, and any proxy too)"
 
 var (
 	// ErrRestart is returned by Run for `redoubt server restart`. The caller executes the installed program.
 	ErrRestart = errors.New("restart requested")
-	// ErrRemoved is returned by Run once the machine has been removed.
-	ErrRemoved = roster.Refusal("this server was removed from its installation, and has deleted its data and keys; `redoubt server --join` adds it again")
 
 	errStarting = errors.New("starting")
 )
@@ -85,7 +79,7 @@ type supervisor struct {
 	local   member.Local
 	peers   peer.Client
 	bucket  founding.Bucket
-	hints   *hintCache
+	hints   *founding.HintCache
 	clock   *member.Clock
 	engines engines
 	started time.Time
@@ -120,7 +114,8 @@ type supervisor struct {
 	stopped  bool
 }
 
-// Run supervises a machine that is set up, until ctx ends. The caller holds the directory's lock.
+// Run supervises a machine that is set up, until ctx ends. The caller holds the directory's lock. It returns
+// ErrRestart for a restart, and roster.ErrRemoved once the machine has been removed.
 func Run(ctx context.Context, cfg Config) (err error) {
 	state, err := cfg.Dir.Load()
 	if err != nil {
@@ -151,7 +146,7 @@ func Run(ctx context.Context, cfg Config) (err error) {
 	if s.clock, err = member.OpenClock(s.dir); err != nil {
 		return err
 	}
-	s.hints = &hintCache{bucket: s.bucket, clock: s.clock}
+	s.hints = &founding.HintCache{Bucket: s.bucket, Clock: s.clock}
 	if s.etcd, err = member.Dial(s.dir, state.View.Endpoints()...); err != nil {
 		return err
 	}
@@ -177,7 +172,7 @@ func (s *supervisor) run(ctx context.Context) error {
 	s.publish(roster.Status{}, errStarting)
 	stopListening, err := s.listen()
 	if errors.Is(err, syscall.EADDRNOTAVAIL) {
-		return fmt.Errorf("%w. %s", err, moveAdvice)
+		return fmt.Errorf("%w. %s", err, roster.MoveAdvice)
 	} else if err != nil {
 		return err
 	}
@@ -191,7 +186,7 @@ func (s *supervisor) run(ctx context.Context) error {
 	})
 	background.Go(func() { s.repeat(ctx, 2*timing.Tick, "cannot record the age of etcd's data", s.exchangeClocks) })
 	background.Go(func() { s.repeat(ctx, recordsEvery, "cannot check the installation's record", s.keepRecords) })
-	background.Go(func() { s.hints.run(ctx, s.state(), func() bool { return s.status.Load().Quorum }) })
+	background.Go(func() { s.hints.Run(ctx, s.state(), func() bool { return s.status.Load().Quorum }) })
 	background.Go(func() { s.repeat(ctx, 3*timing.Tick, "cannot update the clusters' engines", s.tendEngines) })
 	background.Go(func() { c.watchLeadership(ctx, func() roster.View { return s.state().View }, &s.moves) })
 	background.Go(func() { s.reportSuspects(ctx) })

@@ -216,3 +216,6 @@ func (d Dir) writeChanged(name string, b []byte) error {
 	}
 	return d.Write(name, b)
 }
+
+// RejoinAdvice takes the server's directory.
+const RejoinAdvice = "stop it and its nodes, move %s away, and join again"

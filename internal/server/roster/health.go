@@ -30,6 +30,9 @@ type Status struct {
 	Rollout string `json:"rollout,omitempty"`
 }
 
+// StoppingProblem is the Problem of a machine that shuts down.
+const StoppingProblem = "stopping"
+
 // Survey is a view together with the reports of the machines that have answered.
 type Survey struct {
 	View

@@ -92,3 +92,6 @@ func Move(ctx context.Context, etcd *clientv3.Client, to Machine) (View, error) 
 		}
 	}
 }
+
+// MoveAdvice is for a machine that may have lost its address.
+const MoveAdvice = "If a machine's address has changed, stop its server and run `redoubt server --address NEW` on it"

@@ -58,3 +58,6 @@ func (a Absence) ProvesRemoval(id string, known View) bool {
 	self, _ := known.ByID(id)
 	return a.Generation == known.Generation && (a.RemovedAt > known.Revision || self.Removing)
 }
+
+// ErrRemoved ends a server, and a command that waits for it, once its machine has been removed.
+var ErrRemoved = Refusal("this server was removed from its installation, and has deleted its data and keys; `redoubt server --join` adds it again")

@@ -65,6 +65,7 @@ var plan = []rule{
 	{pkg: "internal/server/etcdstate"},
 	{pkg: "internal/server/clockvote"},
 	{pkg: "internal/server/takeover"},
+	{pkg: "internal/server/member"},
 	{pkg: "internal/control/keywrap"},
 	{pkg: "internal/jobs/region", tests: "TestSwitchoverFromEitherRegion|TestBothRegionsArePromoted"},
 	{pkg: "internal/jobs/region", kind: compute}, // under virtual time

@@ -1,4 +1,4 @@
-package server
+package founding
 
 import (
 	"context"
@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/internal/cadence"
-	"github.com/redoubtdb/redoubt/internal/server/founding"
 	"github.com/redoubtdb/redoubt/internal/server/home"
 	"github.com/redoubtdb/redoubt/internal/server/member"
 	"github.com/redoubtdb/redoubt/internal/server/roster"
@@ -21,30 +20,30 @@ const (
 	searchEvery = 2 * time.Second
 )
 
-// hintCache exchanges hints through the bucket in the background, so that an outage of S3 delays no check.
-type hintCache struct {
-	bucket founding.Bucket
-	clock  *member.Clock
+// HintCache exchanges hints through the bucket in the background, so that an outage of S3 delays no check.
+type HintCache struct {
+	Bucket Bucket
+	Clock  *member.Clock
 
-	last    atomic.Pointer[founding.Hints]
+	last    atomic.Pointer[Hints]
 	failure atomic.Pointer[error]
 	beating sync.Mutex // an earlier heartbeat must not overwrite a later one
-	beater  founding.Beater
+	beater  Beater
 }
 
-// get returns the last hints, or why there are none yet.
-func (h *hintCache) get() (founding.Hints, error) {
+// Get returns the last hints, or why there are none yet.
+func (h *HintCache) Get() (Hints, error) {
 	if hints := h.last.Load(); hints != nil {
 		return *hints, nil
 	}
 	if err := h.failure.Load(); err != nil {
-		return founding.Hints{}, *err
+		return Hints{}, *err
 	}
-	return founding.Hints{}, errors.New("no answer yet")
+	return Hints{}, errors.New("no answer yet")
 }
 
-// run reads the hints until ctx ends. If state is that of a machine that has moved, it also announces the address.
-func (h *hintCache) run(ctx context.Context, state home.State, hasQuorum func() bool) {
+// Run reads the hints until ctx ends. If state is that of a machine that has moved, it also announces the address.
+func (h *HintCache) Run(ctx context.Context, state home.State, hasQuorum func() bool) {
 	for read := (time.Time{}); ; {
 		limited, cancel := context.WithTimeout(ctx, timing.ChangeTimeout)
 		if time.Since(read) > hintsEvery || !hasQuorum() {
@@ -54,7 +53,7 @@ func (h *hintCache) run(ctx context.Context, state home.State, hasQuorum func() 
 				read = time.Now()
 			}
 		}
-		if state.Moved && h.bucket.Announce(limited, state.Self) == nil {
+		if state.Moved && h.Bucket.Announce(limited, state.Self) == nil {
 			state.Moved = false
 		}
 		if cancel(); cadence.Sleep(ctx, searchEvery) != nil {
@@ -63,38 +62,38 @@ func (h *hintCache) run(ctx context.Context, state home.State, hasQuorum func() 
 	}
 }
 
-func (h *hintCache) read(ctx context.Context) error {
-	hints, err := h.bucket.Hints(ctx)
+func (h *HintCache) read(ctx context.Context) error {
+	hints, err := h.Bucket.Hints(ctx)
 	if err != nil {
 		return err
 	}
 	for _, beat := range hints.Heartbeats {
-		h.clock.Learn(beat.Clock)
+		h.Clock.Learn(beat.Clock)
 	}
 	h.last.Store(&hints)
 	return nil
 }
 
-// beat writes a heartbeat that outdates every existing copy of the leader's data. It needs the previous one, which may
+// Beat writes a heartbeat that outdates every existing copy of the leader's data. It needs the previous one, which may
 // outdate that data itself.
-func (h *hintCache) beat(ctx context.Context, v roster.View, leader roster.Machine) error {
+func (h *HintCache) Beat(ctx context.Context, v roster.View, leader roster.Machine) error {
 	h.beating.Lock()
 	defer h.beating.Unlock()
-	if _, err := h.get(); err != nil {
+	if _, err := h.Get(); err != nil {
 		return err
 	}
 	own, _ := v.MemberOf(leader)
-	notAdvanced := h.clock.Advance(own.ID)
+	notAdvanced := h.Clock.Advance(own.ID)
 	if errors.Is(notAdvanced, member.ErrStale) {
 		return notAdvanced
 	}
 	// A full disk does not silence a quorum that still works.
-	return errors.Join(notAdvanced, h.beater.Beat(ctx, h.bucket, v, h.clock.Known()))
+	return errors.Join(notAdvanced, h.beater.Beat(ctx, h.Bucket, v, h.Clock.Known()))
 }
 
-// yield notes that another machine leads, and may continue the heartbeat under another key.
-func (h *hintCache) yield() {
+// Yield notes that another machine leads, and may continue the heartbeat under another key.
+func (h *HintCache) Yield() {
 	h.beating.Lock()
 	defer h.beating.Unlock()
-	h.beater = founding.Beater{}
+	h.beater = Beater{}
 }

@@ -1,40 +1,16 @@
-package server
+package founding
 
 import (
 	"context"
 	"errors"
-	"time"
 
 	"github.com/redoubtdb/redoubt/internal/crypto/masterkey"
-	"github.com/redoubtdb/redoubt/internal/server/etcdstate"
-	"github.com/redoubtdb/redoubt/internal/server/founding"
 	"github.com/redoubtdb/redoubt/internal/server/home"
 )
 
-// recordsEvery is how often etcd's leader checks that the bucket still has the installation's record.
-const recordsEvery = time.Minute
-
-// keepRecords stores what a recovery and a rebuild need again, after the bucket was emptied.
-func (s *supervisor) keepRecords(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, recordsEvery)
-	defer cancel()
-	if s.newer.Load() != nil || !etcdstate.Leads(ctx, s.local) {
-		return nil
-	}
-	secrets, err := s.dir.Secrets()
-	if err != nil {
-		return err
-	}
-	restored, err := restoreRecords(ctx, s.bucket, s.state(), secrets)
-	if restored {
-		s.log.Warn("the bucket had lost the installation's record, which was stored again")
-	}
-	return err
-}
-
-// restoreRecords writes only to a bucket without any record, because one that is there may be another installation's.
+// RestoreRecords writes only to a bucket without any record, because one that is there may be another installation's.
 // The record comes last: a rebuild must not find it without the revision, and an interrupted attempt is repeated.
-func restoreRecords(ctx context.Context, bucket founding.Bucket, state home.State, secrets home.Secrets) (restored bool, _ error) {
+func RestoreRecords(ctx context.Context, bucket Bucket, state home.State, secrets home.Secrets) (restored bool, _ error) {
 	latest, err := bucket.Latest(ctx)
 	if err != nil || latest != nil {
 		return false, err
@@ -45,7 +21,7 @@ func restoreRecords(ctx context.Context, bucket founding.Bucket, state home.Stat
 			return false, err
 		}
 	}
-	record := founding.Record{
+	record := Record{
 		Generation: state.View.Generation - 1, // Claim writes the next one
 		Key:        shared.Key, EndpointAddress: shared.EndpointAddress, Defaults: shared.Defaults, FinalSnapshots: shared.FinalSnapshots,
 		MemoryReserve: shared.MemoryReserve,
@@ -58,7 +34,7 @@ func restoreRecords(ctx context.Context, bucket founding.Bucket, state home.Stat
 		if err == nil {
 			err = bucket.Revise(ctx, revision)
 		}
-		if err != nil && !errors.Is(err, founding.ErrConcurrent) {
+		if err != nil && !errors.Is(err, ErrConcurrent) {
 			return false, err
 		}
 	}

@@ -1,4 +1,4 @@
-package server
+package member
 
 import (
 	"log/slog"
@@ -10,7 +10,6 @@ import (
 	etcdwal "go.etcd.io/etcd/server/v3/storage/wal"
 
 	"github.com/redoubtdb/redoubt/internal/server/home"
-	"github.com/redoubtdb/redoubt/internal/server/member"
 	"github.com/redoubtdb/redoubt/internal/server/roster"
 )
 
@@ -30,7 +29,7 @@ func TestEtcdDataIsSetAsideUntilTheRemoval(t *testing.T) {
 		}
 		self := roster.Machine{ID: "id", Name: "a", Address: "127.0.0.1", EtcdPort: 1}
 		for earlier := range 2 {
-			_, err := member.Found(t.Context(), dir, self, roster.View{Generation: earlier + 1, Machines: []roster.Machine{self}}, log)
+			_, err := Found(t.Context(), dir, self, roster.View{Generation: earlier + 1, Machines: []roster.Machine{self}}, log)
 			must(t, err)
 			_, err = os.Stat(filepath.Join(disk, "member", "wal"))
 			must(t, err)
@@ -39,7 +38,7 @@ func TestEtcdDataIsSetAsideUntilTheRemoval(t *testing.T) {
 			}
 		}
 		must(t, os.Mkdir(dir.Path(home.Temp), 0o700))
-		if old, err := readOldDisks(t.Context(), dir); err != nil || len(old) != 1 || old[0].Error != "" {
+		if old, err := ReadOldDisks(t.Context(), dir); err != nil || len(old) != 1 || old[0].Error != "" {
 			t.Errorf("own disk %v: a recovery reads %+v, %v", ownDisk, old, err)
 		}
 		must(t, dir.Retire())

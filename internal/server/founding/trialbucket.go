@@ -1,4 +1,4 @@
-package server
+package founding
 
 import (
 	"context"
@@ -6,13 +6,12 @@ import (
 	"os"
 	"strings"
 
-	"github.com/redoubtdb/redoubt/internal/server/founding"
 	"github.com/redoubtdb/redoubt/internal/server/home"
 	"github.com/redoubtdb/redoubt/internal/server/roster"
 )
 
-// withBucket opens the bucket with settings that are not saved yet, and calls use if it holds the machine's installation.
-func withBucket(ctx context.Context, dir home.Dir, state home.State, secrets home.Secrets, use func(founding.Bucket, *founding.Record) error) error {
+// WithBucket opens the bucket with settings that are not saved yet, and calls use if it holds the machine's installation.
+func WithBucket(ctx context.Context, dir home.Dir, state home.State, secrets home.Secrets, use func(Bucket, *Record) error) error {
 	shared := state.Shared
 	if shared.StoreKMSKey != "" && !strings.HasPrefix(shared.StoreEncryption, "aws:kms") {
 		return roster.Refusal("--store-kms-key needs --store-encryption aws:kms")
@@ -32,7 +31,7 @@ func withBucket(ctx context.Context, dir home.Dir, state home.State, secrets hom
 	if key, set := secrets.SharedKey(); set {
 		cfg.AccessKey, cfg.SecretKey = key.ID, key.Secret
 	}
-	bucket, err := founding.Open(ctx, cfg)
+	bucket, err := Open(ctx, cfg)
 	if err != nil {
 		return err
 	}
@@ -47,14 +46,8 @@ func withBucket(ctx context.Context, dir home.Dir, state home.State, secrets hom
 	}
 }
 
-// withBucketOf is withBucket for a revision, which must also lead to the same bucket as before. use may be nil.
-func (s *supervisor) withBucketOf(ctx context.Context, next home.Secrets, use func(founding.Bucket, *founding.Record) error) error {
-	state := s.state()
-	state.Shared = next.Amend(state.Shared)
-	return withBucket(ctx, s.dir, state, next, func(bucket founding.Bucket, record *founding.Record) error {
-		if err := s.checkSameBucket(ctx, bucket, state.Shared); err != nil || use == nil {
-			return err
-		}
-		return use(bucket, record)
-	})
+// SameBucketAccess reports whether two settings reach the bucket in the same way.
+func SameBucketAccess(a, b home.Shared) bool {
+	return a.StoreEndpoint == b.StoreEndpoint && a.StorePathStyle == b.StorePathStyle && a.StoreCA == b.StoreCA && a.Region == b.Region &&
+		a.StoreEncryption == b.StoreEncryption && a.StoreKMSKey == b.StoreKMSKey
 }
