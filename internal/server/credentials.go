@@ -2,45 +2,18 @@ package server
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"fmt"
 
-	"github.com/redoubtdb/redoubt/internal/server/founding"
-	"github.com/redoubtdb/redoubt/internal/server/home"
 	"github.com/redoubtdb/redoubt/internal/server/peer"
 	"github.com/redoubtdb/redoubt/internal/server/process"
 	"github.com/redoubtdb/redoubt/internal/server/roster"
-	"github.com/redoubtdb/redoubt/internal/server/timing"
+	"github.com/redoubtdb/redoubt/internal/server/setup"
 )
-
-// CheckBucketCommand is the subcommand of `redoubt server` that calls CheckBucket.
-const CheckBucketCommand = "check-bucket"
-
-// CheckBucket reads the bucket as a server would that starts in this process's environment, without a shared access key.
-func CheckBucket(ctx context.Context, dir home.Dir) error {
-	state, noState := dir.Load()
-	secrets, err := dir.Secrets()
-	if err = cmp.Or(noState, err); err != nil {
-		return err
-	}
-	next := secrets
-	next.AccessKey = new(state.Shared.NoKey())
-	state.Shared.UseEnv(secrets.Adopt(next).Env)
-	bucket, err := founding.Open(ctx, dir.StoreConfig(state.Shared))
-	if err != nil {
-		return err
-	}
-	defer bucket.Close()
-	ctx, cancel := context.WithTimeout(ctx, timing.ChangeTimeout)
-	defer cancel()
-	_, err = bucket.Latest(ctx)
-	return err
-}
 
 // tryOwnCredentials needs another process, because the SDK would find the shared key in this one's environment.
 func (s *supervisor) tryOwnCredentials(ctx context.Context, _ peer.None) (peer.None, error) {
-	cmd := process.Command(ctx, s.cfg.Program, []string{"server", CheckBucketCommand, "--dir", string(s.dir)})
+	cmd := process.Command(ctx, s.cfg.Program, []string{"server", setup.CheckBucketCommand, "--dir", string(s.dir)})
 	cmd.Env = append([]string{}, s.cfg.OwnEnv...) // nil would inherit this one's
 	if out, err := cmd.CombinedOutput(); err != nil {
 		return peer.None{}, fmt.Errorf("%s (%w)", bytes.TrimSpace(out), err)

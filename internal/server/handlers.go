@@ -13,6 +13,7 @@ import (
 	"github.com/redoubtdb/redoubt/internal/server/peer"
 	"github.com/redoubtdb/redoubt/internal/server/rolemove"
 	"github.com/redoubtdb/redoubt/internal/server/roster"
+	"github.com/redoubtdb/redoubt/internal/server/setup"
 	"github.com/redoubtdb/redoubt/internal/server/timing"
 	"github.com/redoubtdb/redoubt/internal/telemetry/audit"
 	"github.com/redoubtdb/redoubt/node"
@@ -99,7 +100,7 @@ func (s *supervisor) admit(ctx context.Context, r peer.JoinRequest) (w peer.Welc
 	defer func() { s.cfg.Audit.Record(withOutcome(event, err)) }()
 	ctx, cancel := context.WithTimeout(ctx, timing.ChangeTimeout)
 	defer cancel()
-	if err := cmp.Or(roster.CheckToken(ctx, s.etcd, r.Secret, s.witnesses.Clock.Agreed()), checkMachine(r.Machine)); err != nil {
+	if err := cmp.Or(roster.CheckToken(ctx, s.etcd, r.Secret, s.witnesses.Clock.Agreed()), setup.CheckMachine(r.Machine)); err != nil {
 		return w, err
 	}
 	if spec.CompareEngines(r.Version, node.Version()) < 0 {

@@ -1,32 +1,15 @@
 package server
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 
 	"github.com/redoubtdb/redoubt/control/agent"
 	"github.com/redoubtdb/redoubt/internal/server/home"
-	"github.com/redoubtdb/redoubt/internal/server/peer"
 	"github.com/redoubtdb/redoubt/internal/server/process"
 	"github.com/redoubtdb/redoubt/internal/server/roster"
 	"github.com/redoubtdb/redoubt/internal/server/timing"
 )
-
-// checkMove refuses an address that the machine does not have, and a copy of a server that is still running.
-func checkMove(ctx context.Context, dir home.Dir, from roster.Machine, to home.State) error {
-	if err := cmp.Or(checkMachine(to.Self), checkPorts(to)); err != nil {
-		return err
-	}
-	peers := peer.NewClient(dir)
-	defer peers.Close()
-	ctx, cancel := context.WithTimeout(ctx, timing.ChangeTimeout)
-	defer cancel()
-	if _, err := peer.Status.Call(ctx, peers, from, peer.None{}); err == nil {
-		return roster.Refusef("server %s is running at %s, so %s is a copy of its directory. To add this machine, move the copy away and use --join", from.Name, from.At(from.EtcdPort), dir)
-	}
-	return nil
-}
 
 // recordAddress updates a roster that has this machine elsewhere. Only the operator's request counts, so that a
 // directory that was left behind does not take the server back.

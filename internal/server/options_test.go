@@ -1,11 +1,14 @@
 package server
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
 
 	"github.com/redoubtdb/redoubt/internal/server/home"
+	"github.com/redoubtdb/redoubt/internal/server/setup"
+	"github.com/redoubtdb/redoubt/node"
 )
 
 func TestOptionsReachTheirProcesses(t *testing.T) {
@@ -36,5 +39,15 @@ func TestOptionsRestartOnlyWhatReadsThem(t *testing.T) {
 		if is := sums(name, "1"); is.Server == was.Server || (is.Nodes != was.Nodes) != nodes || sums(name, "") != was {
 			t.Errorf("%s changes %v to %v", name, was, is)
 		}
+	}
+}
+
+func TestAgentOffersAllButTheReserve(t *testing.T) {
+	const reserve = 64 << 20 // leaves more than three quarters of any machine
+	var s services
+	args := s.agentArgs(home.State{Shared: home.Shared{MemoryReserve: reserve}})
+	want := fmt.Sprint("--memory=", setup.MemoryForNodes(node.AvailableMemory(), reserve))
+	if !slices.Contains(args, want) {
+		t.Errorf("%q lacks %s", args, want)
 	}
 }

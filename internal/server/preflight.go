@@ -16,6 +16,7 @@ import (
 	"github.com/redoubtdb/redoubt/internal/server/peer"
 	"github.com/redoubtdb/redoubt/internal/server/process"
 	"github.com/redoubtdb/redoubt/internal/server/roster"
+	"github.com/redoubtdb/redoubt/internal/server/setup"
 	"github.com/redoubtdb/redoubt/internal/server/timing"
 )
 
@@ -121,14 +122,14 @@ func (s *supervisor) checkStart(ctx context.Context, settings map[string]string)
 	defer cancel()
 	nodes, _ := fleet.Open(s.etcd, fleet.Options{}).Assignments(limited, s.self.Name) // otherwise a sample node is checked
 	nodes = slices.DeleteFunc(nodes, func(a fleet.Assignment) bool { return a.Goal != fleet.Run })
-	question, err := json.Marshal(StartCheck{Args: s.cfg.Args, Settings: settings, Nodes: nodes})
+	question, err := json.Marshal(setup.StartCheck{Args: s.cfg.Args, Settings: settings, Nodes: nodes})
 	if err != nil {
 		return err
 	}
 	for _, program := range []string{s.cfg.Program, s.engines.own()} {
-		cmd := process.Command(ctx, program, []string{"server", CheckStartCommand})
+		cmd := process.Command(ctx, program, []string{"server", setup.CheckStartCommand})
 		cmd.Env, cmd.Stdin = append([]string{}, s.cfg.OwnEnv...), bytes.NewReader(question)
-		var verdict StartVerdict
+		var verdict setup.StartVerdict
 		out, failed := cmd.Output()
 		if err = errors.Join(failed, json.Unmarshal(out, &verdict)); err != nil {
 			continue

@@ -10,6 +10,7 @@ import (
 	"github.com/redoubtdb/redoubt/internal/server/home"
 	"github.com/redoubtdb/redoubt/internal/server/peer"
 	"github.com/redoubtdb/redoubt/internal/server/roster"
+	"github.com/redoubtdb/redoubt/internal/server/setup"
 )
 
 // EtcdLoss changes nothing.
@@ -93,7 +94,7 @@ func (s *supervisor) resetEtcd(ctx context.Context, force bool) error {
 		machines[i].Removing = false // a removal would stop nodes
 		machines[i].Moving, machines[i].Member = false, 0
 	}
-	founded, err := foundEtcd(context.WithoutCancel(ctx), s.dir, s.state(), record.Generation, machines, s.log)
+	founded, err := setup.FoundEtcd(context.WithoutCancel(ctx), s.dir, s.state(), record.Generation, machines, s.log)
 	if err == nil {
 		err = s.update(func(next *home.State) { *next = founded })
 	}

@@ -11,10 +11,10 @@ import (
 
 	"github.com/redoubtdb/redoubt/control/fleet"
 	"github.com/redoubtdb/redoubt/internal/base/backoff"
-	"github.com/redoubtdb/redoubt/internal/base/wallclock"
 	"github.com/redoubtdb/redoubt/internal/server/home"
 	"github.com/redoubtdb/redoubt/internal/server/peer"
 	"github.com/redoubtdb/redoubt/internal/server/roster"
+	"github.com/redoubtdb/redoubt/internal/server/setup"
 	"github.com/redoubtdb/redoubt/internal/server/timing"
 	"github.com/redoubtdb/redoubt/internal/telemetry/audit"
 )
@@ -116,7 +116,7 @@ func (s *supervisor) catchUp(ctx context.Context, from roster.Machine) error {
 	return s.adoptRevision(next)
 }
 
-// adoptRevision saves a revision, applies what needs no restart, and then reports it. After a crash, Setup derives
+// adoptRevision saves a revision, applies what needs no restart, and then reports it. After a crash, setup.Run derives
 // the other files from the secrets. mu is held.
 func (s *supervisor) adoptRevision(next home.Secrets) error {
 	if s.stopped {
@@ -125,7 +125,7 @@ func (s *supervisor) adoptRevision(next home.Secrets) error {
 	next = s.secrets.Adopt(next)
 	state := s.state()
 	state.Shared = next.Amend(state.Shared)
-	expiry, err := install(s.dir, state, next, s.witnesses.Clock)
+	expiry, err := setup.Install(s.dir, state, next, s.witnesses.Clock)
 	if err == nil {
 		err = errors.Join(s.revision.credentials.Update(next), s.update(func(saved *home.State) { saved.Shared = state.Shared }))
 	}
@@ -138,18 +138,6 @@ func (s *supervisor) adoptRevision(next home.Secrets) error {
 	s.status.Store(&status)
 	s.log.Info("adopted new settings", "revision", next.Revision, "needs_restart", status.Settings.Restart)
 	return nil
-}
-
-// install saves secrets, and the files that follow from them. It returns when the first certificate expires.
-func install(dir home.Dir, state home.State, secrets home.Secrets, clock *wallclock.Clock) (time.Time, error) {
-	err := dir.SaveSecrets(secrets)
-	if err == nil {
-		err = errors.Join(dir.WriteAuthorities(secrets.Authorities, secrets.OtherCAs()), dir.WriteStoreCA(state.Shared), home.PlaceKey(state.Shared.Key, secrets.MasterKey))
-	}
-	if err != nil {
-		return time.Time{}, err
-	}
-	return dir.Renew(state, secrets.Authorities, clock, false)
 }
 
 // followRevisions runs until ctx ends. It needs no quorum, because a recovery may depend on new access keys.

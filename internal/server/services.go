@@ -21,6 +21,7 @@ import (
 	"github.com/redoubtdb/redoubt/internal/server/login"
 	"github.com/redoubtdb/redoubt/internal/server/process"
 	"github.com/redoubtdb/redoubt/internal/server/roster"
+	"github.com/redoubtdb/redoubt/internal/server/setup"
 	"github.com/redoubtdb/redoubt/internal/server/timing"
 	"github.com/redoubtdb/redoubt/node"
 )
@@ -73,8 +74,8 @@ func (s *services) args(name string, state home.State, cert string, own map[stri
 }
 
 func (s *services) agentArgs(state home.State) []string {
-	metrics, _, _ := MetricsAddresses(state.Settings.MetricsListen)
-	memory := cmp.Or(int64(state.Settings.Memory), memoryForNodes(node.AvailableMemory(), state.Shared.MemoryReserve))
+	metrics, _, _ := setup.MetricsAddresses(state.Settings.MetricsListen)
+	memory := cmp.Or(int64(state.Settings.Memory), setup.MemoryForNodes(node.AvailableMemory(), state.Shared.MemoryReserve))
 	return s.args("agent", state, home.HostCert, map[string]string{
 		"host-id": state.Self.Name, "az": state.Self.AZ, "address": state.Self.Address, "memory": strconv.FormatInt(memory, 10),
 		"no-clock-failover": "true", // see rolemove.DecidePrimary
@@ -84,7 +85,7 @@ func (s *services) agentArgs(state home.State) []string {
 }
 
 func (s *services) controlArgs(state home.State) []string {
-	_, metrics, _ := MetricsAddresses(state.Settings.MetricsListen)
+	_, metrics, _ := setup.MetricsAddresses(state.Settings.MetricsListen)
 	path := s.cfg.Dir.Path
 	defaults, finalSnapshots := "", "" // an older installation may choose them in its --control-config
 	if state.Shared.Defaults != 0 {
@@ -153,4 +154,10 @@ func (s *services) checkControl(ctx context.Context, state home.State) error {
 	}
 	s.answered = s.control.Started
 	return nil
+}
+
+// ServiceFlags returns the flags with which Run starts the agent and the control plane.
+func (cfg Config) ServiceFlags(state home.State) (agent, control []string) {
+	s := services{cfg: cfg}
+	return s.agentArgs(state)[1:], s.controlArgs(state)[1:]
 }

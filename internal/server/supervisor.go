@@ -66,7 +66,7 @@ type Config struct {
 	PeerStores          []string                                     // those in the control plane's file, as NAME=LOCATION
 	TryOptions          func(context.Context, home.State, peer.OptionsTrial) error
 	Own                 OwnSettings
-	OwnEnv              []string // the environment before Setup added the saved credentials
+	OwnEnv              []string // the environment before setup.Run added the saved credentials
 }
 
 // supervisor keeps one machine in the state that the roster asks for.

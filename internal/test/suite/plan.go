@@ -66,6 +66,7 @@ var plan = []rule{
 	{pkg: "internal/server/clockvote"},
 	{pkg: "internal/server/takeover"},
 	{pkg: "internal/server/member"},
+	{pkg: "internal/server/setup"},
 	{pkg: "internal/control/keywrap"},
 	{pkg: "internal/jobs/region", tests: "TestSwitchoverFromEitherRegion|TestBothRegionsArePromoted"},
 	{pkg: "internal/jobs/region", kind: compute}, // under virtual time

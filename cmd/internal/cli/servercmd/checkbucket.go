@@ -5,16 +5,16 @@ import (
 
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/exit"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/usage"
-	"github.com/redoubtdb/redoubt/internal/server"
+	"github.com/redoubtdb/redoubt/internal/server/setup"
 )
 
 func newCheckBucket() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: server.CheckBucketCommand, Short: "Read the bucket without the shared access keys", Hidden: true, Args: usage.NoArgs,
+		Use: setup.CheckBucketCommand, Short: "Read the bucket without the shared access keys", Hidden: true, Args: usage.NoArgs,
 		Long: `Each server runs this command before "redoubt server set --access-keys none" takes effect.
 
 ` + exit.Help,
-		Example: "  redoubt server " + server.CheckBucketCommand,
+		Example: "  redoubt server " + setup.CheckBucketCommand,
 	}
 	find := addDir(cmd)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
@@ -22,7 +22,7 @@ func newCheckBucket() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		return server.CheckBucket(cmd.Context(), dir)
+		return setup.CheckBucket(cmd.Context(), dir)
 	}
 	return cmd
 }

@@ -14,24 +14,24 @@ import (
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/output"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/usage"
 	"github.com/redoubtdb/redoubt/control/fleet"
-	"github.com/redoubtdb/redoubt/internal/server"
+	"github.com/redoubtdb/redoubt/internal/server/setup"
 )
 
 func newCheckStart() *cobra.Command {
 	return &cobra.Command{
-		Use: server.CheckStartCommand, Short: "Check the configuration for a server's next start", Hidden: true, Args: usage.NoArgs,
+		Use: setup.CheckStartCommand, Short: "Check the configuration for a server's next start", Hidden: true, Args: usage.NoArgs,
 		Long: `A server runs this command before it restarts, and describes itself on stdin. To check a
 server's files yourself, use "redoubt server restart --dry-run".
 
 ` + exit.Help,
-		Example: "  redoubt server " + server.CheckStartCommand,
+		Example: "  redoubt server " + setup.CheckStartCommand,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			var c server.StartCheck
+			var c setup.StartCheck
 			if err := json.NewDecoder(cmd.InOrStdin()).Decode(&c); err != nil {
 				return usage.Errorf(cmd, "stdin: %w", err)
 			}
 			c.Args = flags.NormalizeArgs(cmd.Root(), c.Args)
-			var verdict server.StartVerdict
+			var verdict setup.StartVerdict
 			if err := rehearse(cmd.Context(), c); err != nil {
 				verdict.Problem = err.Error()
 			}
@@ -41,7 +41,7 @@ server's files yourself, use "redoubt server restart --dry-run".
 }
 
 // rehearse reads the configuration of a server, and then those of its control plane, agent and nodes.
-func rehearse(ctx context.Context, c server.StartCheck) error {
+func rehearse(ctx context.Context, c setup.StartCheck) error {
 	var o options
 	cmd := &cobra.Command{}
 	src := o.bind(cmd)

@@ -18,6 +18,7 @@ import (
 	"github.com/redoubtdb/redoubt/internal/server"
 	"github.com/redoubtdb/redoubt/internal/server/home"
 	"github.com/redoubtdb/redoubt/internal/server/roster"
+	"github.com/redoubtdb/redoubt/internal/server/setup"
 )
 
 // Settings returns those of the installation that this machine belongs to.
@@ -42,7 +43,7 @@ func (o *options) ownSettings(s home.Settings) server.OwnSettings {
 			"log-level": o.logLevel, "log-format": o.logFormat,
 		},
 		Defaults: map[string]string{
-			"api-port": strconv.Itoa(server.DefaultAPIPort), "ports": componentcmd.NewAgent().Flag("ports").DefValue, "metrics-listen": server.DefaultMetrics, "metrics-token-file": "",
+			"api-port": strconv.Itoa(setup.DefaultAPIPort), "ports": componentcmd.NewAgent().Flag("ports").DefValue, "metrics-listen": setup.DefaultMetrics, "metrics-token-file": "",
 			"log-level": "info", "log-format": "text", "memory": "", "etcd-quota": bytesize.Size(etcdembed.DefaultQuota).String(),
 		},
 		Files: slices.Concat(fileSettings(s.ControlConfig), fileSettings(s.AgentConfig)),

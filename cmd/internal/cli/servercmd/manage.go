@@ -16,6 +16,7 @@ import (
 	"github.com/redoubtdb/redoubt/internal/server"
 	"github.com/redoubtdb/redoubt/internal/server/home"
 	"github.com/redoubtdb/redoubt/internal/server/roster"
+	"github.com/redoubtdb/redoubt/internal/server/setup"
 )
 
 const maxTokenTTL = 365 * 24 * time.Hour
@@ -61,7 +62,7 @@ func nameOrSelf(in *server.Installation, args []string) string {
 func joinCommand(ctx context.Context, in *server.Installation, ttl time.Duration) (string, error) {
 	t, err := in.CreateToken(ctx, ttl)
 	address := in.State.Self.ServerAddr()
-	if in.State.Self.EtcdPort == server.DefaultEtcdPort {
+	if in.State.Self.EtcdPort == setup.DefaultEtcdPort {
 		address = in.State.Self.Address
 	}
 	return "redoubt server --join " + output.ShellQuote(address) + " --token " + t.Text(), err

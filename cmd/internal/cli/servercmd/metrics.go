@@ -8,9 +8,9 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/componentcmd"
-	"github.com/redoubtdb/redoubt/internal/server"
 	"github.com/redoubtdb/redoubt/internal/server/home"
 	"github.com/redoubtdb/redoubt/internal/server/member"
+	"github.com/redoubtdb/redoubt/internal/server/setup"
 	"github.com/redoubtdb/redoubt/internal/telemetry/certexpiry"
 	"github.com/redoubtdb/redoubt/internal/telemetry/metricsserver"
 )
@@ -30,7 +30,7 @@ func serveMetrics(ctx context.Context, dir home.Dir, conditions, probes promethe
 		certexpiry.File("etcd-server", dir.Path(home.ServerCert)), certexpiry.File("etcd-peer", dir.Path(home.PeerCert)),
 		certexpiry.CAFile("server-ca", dir.Path(home.CA)), certexpiry.CAFile("etcd-peer-ca", dir.Path(home.PeerCA)),
 	))
-	_, _, addr := server.MetricsAddresses(state.Settings.MetricsListen)
+	_, _, addr := setup.MetricsAddresses(state.Settings.MetricsListen)
 	m, err := componentcmd.ServeMetrics(ctx, addr, state.Settings.MetricsTokenFile, prometheus.Gatherers{registry, member.Metrics(ctx, dir)}, func() error { return *problem.Load() })
 	return report, func() { _ = m.Close() }, err // it has nothing to flush
 }

@@ -24,6 +24,7 @@ import (
 	"github.com/redoubtdb/redoubt/internal/server"
 	"github.com/redoubtdb/redoubt/internal/server/home"
 	"github.com/redoubtdb/redoubt/internal/server/roster"
+	"github.com/redoubtdb/redoubt/internal/server/setup"
 )
 
 // minQuota holds a few of the largest log entries.
@@ -33,7 +34,7 @@ const badAddress = "--endpoint-address must be a host name or IP address without
 
 // options are the flags of `redoubt server`.
 type options struct {
-	server.Request        // complete after check
+	setup.Request         // complete after check
 	dir                   func() (home.Dir, error)
 	token                 string
 	conn                  connect.Options
@@ -91,10 +92,10 @@ func (o *options) addFlags(set *pflag.FlagSet) {
 	set.StringVar(&o.Self.AZ, "az", "", "availability zone of this server (default: its name)")
 	set.Var(&o.Settings.Memory, "memory", "total memory for the nodes on this server (default: three quarters of its memory, or in a new installation about 95% of what remains after 4GiB, if that is more)")
 	set.StringVar(&o.Settings.Ports, "ports", "", "port range for nodes and endpoints (default 6379-6479)")
-	set.IntVar(&o.Settings.APIPort, "api-port", 0, fmt.Sprintf("port of the API and the web console (default %d)", server.DefaultAPIPort))
-	set.IntVar(&o.Self.EtcdPort, "etcd-port", 0, fmt.Sprintf("first of three ports between servers: etcd's clients, etcd's peers, and joins (default %d)", server.DefaultEtcdPort))
+	set.IntVar(&o.Settings.APIPort, "api-port", 0, fmt.Sprintf("port of the API and the web console (default %d)", setup.DefaultAPIPort))
+	set.IntVar(&o.Self.EtcdPort, "etcd-port", 0, fmt.Sprintf("first of three ports between servers: etcd's clients, etcd's peers, and joins (default %d)", setup.DefaultEtcdPort))
 	set.Var(&o.Settings.EtcdQuota, "etcd-quota", "size limit of etcd's database (default 8GiB)")
-	set.StringVar(&o.Settings.MetricsListen, "metrics-listen", "", "address for /metrics and /healthz of the agent and its nodes, or off; the control plane and the server use the next two ports (default "+server.DefaultMetrics+")")
+	set.StringVar(&o.Settings.MetricsListen, "metrics-listen", "", "address for /metrics and /healthz of the agent and its nodes, or off; the control plane and the server use the next two ports (default "+setup.DefaultMetrics+")")
 	set.StringVar(&o.Settings.MetricsTokenFile, "metrics-token-file", "", "file with the bearer token that other machines need for /metrics")
 	set.StringVar(&o.Settings.AgentConfig, "agent-config", "", "YAML file with further settings of redoubt agent, such as node-config")
 	set.StringVar(&o.Settings.ControlConfig, "control-config", "", "YAML file with further settings of redoubt control, such as oidc-file")
@@ -107,7 +108,7 @@ func (o *options) addFlags(set *pflag.FlagSet) {
 
 func (o *options) check() (err error) {
 	s := &o.Settings
-	switch metrics, _, _ := server.MetricsAddresses(s.MetricsListen); {
+	switch metrics, _, _ := setup.MetricsAddresses(s.MetricsListen); {
 	case o.Init && o.Join != "":
 		return errors.New("use --init on the first machine and --join on the others, not both")
 	case o.Rebuild && !o.Init:
@@ -120,7 +121,7 @@ func (o *options) check() (err error) {
 		return fmt.Errorf("--api-port must be between 1 and 65535, not %d", s.APIPort)
 	case s.EtcdQuota != 0 && s.EtcdQuota < minQuota:
 		return fmt.Errorf("--etcd-quota must be at least %v", bytesize.Size(minQuota))
-	case metrics == "" && s.MetricsListen != "" && s.MetricsListen != server.MetricsOff:
+	case metrics == "" && s.MetricsListen != "" && s.MetricsListen != setup.MetricsOff:
 		return fmt.Errorf("--metrics-listen must be host:port, :port or off, not %q", s.MetricsListen)
 	}
 	if name := o.Shared.EndpointAddress; strings.ContainsAny(name, "/ :") && net.ParseIP(name) == nil {
@@ -136,7 +137,7 @@ func (o *options) check() (err error) {
 		}
 	}
 	for _, path := range []*string{&s.MetricsTokenFile, &s.AgentConfig, &s.ControlConfig} {
-		if *path == "" || *path == server.NoFile {
+		if *path == "" || *path == setup.NoFile {
 			continue
 		}
 		if *path, err = filepath.Abs(*path); err == nil {
@@ -169,5 +170,5 @@ func joinAddress(text string) string {
 	if _, _, err := net.SplitHostPort(text); err == nil {
 		return text
 	}
-	return net.JoinHostPort(strings.Trim(text, "[]"), strconv.Itoa(server.DefaultJoinPort))
+	return net.JoinHostPort(strings.Trim(text, "[]"), strconv.Itoa(setup.DefaultJoinPort))
 }

@@ -29,6 +29,7 @@ import (
 	"github.com/redoubtdb/redoubt/internal/server/member"
 	"github.com/redoubtdb/redoubt/internal/server/roster"
 	"github.com/redoubtdb/redoubt/internal/server/service"
+	"github.com/redoubtdb/redoubt/internal/server/setup"
 )
 
 const serverLong = `Runs everything that a production server needs: an etcd member, the control plane, an
@@ -101,7 +102,7 @@ func (o *options) startService(cmd *cobra.Command, dir home.Dir, log *slog.Logge
 	}
 	lock, err := dir.Lock()
 	if err == nil {
-		err = errors.Join(server.Setup(ctx, dir, o.Request, log), service.Adopt(string(dir)), lock.Close())
+		err = errors.Join(setup.Run(ctx, dir, o.Request, log), service.Adopt(string(dir)), lock.Close())
 	} else if state, notSetUp := dir.Load(); errors.Is(err, home.ErrRunning) && notSetUp == nil {
 		var next home.State
 		if next, err = o.Apply(dir, state); err == nil && next.Self != state.Self {
@@ -153,7 +154,7 @@ func (o *options) supervise(cmd *cobra.Command, dir home.Dir, program string, en
 	}
 	defer lock.Close()
 	before, _ := dir.Load() // Setup reports the error
-	if err := server.Setup(cmd.Context(), dir, o.Request, log); err != nil {
+	if err := setup.Run(cmd.Context(), dir, o.Request, log); err != nil {
 		return err
 	}
 	var conditions health.Metrics

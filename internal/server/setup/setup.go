@@ -1,4 +1,4 @@
-package server
+package setup
 
 import (
 	"cmp"
@@ -46,9 +46,9 @@ type Request struct {
 	Shared        home.Shared
 }
 
-// Setup makes the machine part of an installation, or updates its settings if it already is. It can be repeated after
+// Run makes the machine part of an installation, or updates its settings if it already is. It can be repeated after
 // a crash at any point. The caller holds the directory's lock.
-func Setup(ctx context.Context, dir home.Dir, r Request, log *slog.Logger) error {
+func Run(ctx context.Context, dir home.Dir, r Request, log *slog.Logger) error {
 	state, err := dir.Load()
 	if err != nil && (!errors.Is(err, home.ErrNotSetUp) || !r.Init && r.Join == "") {
 		return err
@@ -152,7 +152,7 @@ func (s *setup) identify(ctx context.Context) (err error) {
 			return err
 		}
 	}
-	if err := checkMachine(self); err != nil {
+	if err := CheckMachine(self); err != nil {
 		return err
 	}
 	s.state = home.State{Self: self, Settings: overlaySettings(home.Settings{APIPort: DefaultAPIPort, MetricsListen: DefaultMetrics}, s.request.Settings)}
@@ -191,9 +191,21 @@ func (s *setup) save() error {
 		return err
 	}
 	s.secrets.Env = s.state.Shared.UseEnv(s.secrets.Env)
-	// The clock may be wrong after a reboot. So it is left unchecked here, and Run renews certificates after a vote.
-	if _, err := install(s.dir, s.state, s.secrets, wallclock.New(nil, 0)); err != nil {
+	// The clock may be wrong after a reboot. So it is left unchecked here, and the supervisor renews certificates after a vote.
+	if _, err := Install(s.dir, s.state, s.secrets, wallclock.New(nil, 0)); err != nil {
 		return err
 	}
 	return s.dir.Save(s.state)
+}
+
+// Install saves secrets, and the files that follow from them. It returns when the first certificate expires.
+func Install(dir home.Dir, state home.State, secrets home.Secrets, clock *wallclock.Clock) (time.Time, error) {
+	err := dir.SaveSecrets(secrets)
+	if err == nil {
+		err = errors.Join(dir.WriteAuthorities(secrets.Authorities, secrets.OtherCAs()), dir.WriteStoreCA(state.Shared), home.PlaceKey(state.Shared.Key, secrets.MasterKey))
+	}
+	if err != nil {
+		return time.Time{}, err
+	}
+	return dir.Renew(state, secrets.Authorities, clock, false)
 }

@@ -1,6 +1,7 @@
-package server
+package setup
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net"
@@ -10,7 +11,9 @@ import (
 
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/server/home"
+	"github.com/redoubtdb/redoubt/internal/server/peer"
 	"github.com/redoubtdb/redoubt/internal/server/roster"
+	"github.com/redoubtdb/redoubt/internal/server/timing"
 )
 
 // ownAddress returns the address from which this machine reaches the server to join. Without one, it returns the
@@ -55,7 +58,8 @@ func chooseAddress(all []netip.Addr) (string, error) {
 	return "", roster.Refusal("this machine has no network address: give one with --address")
 }
 
-func checkMachine(m roster.Machine) error {
+// CheckMachine refuses a name, zone, address or port that other machines could not use.
+func CheckMachine(m roster.Machine) error {
 	for _, f := range [][2]string{{"--name", m.Name}, {"--az", m.AZ}, {"machine ID", m.ID}} {
 		if err := etcdfence.CheckName(f[1]); err != nil {
 			return roster.Refusef("%s: %v", f[0], err)
@@ -93,4 +97,19 @@ func MetricsAddresses(listen string) (agent, control, server string) {
 		return "", "", ""
 	}
 	return listen, net.JoinHostPort(host, strconv.Itoa(port+1)), net.JoinHostPort(host, strconv.Itoa(port+2))
+}
+
+// checkMove refuses an address that the machine does not have, and a copy of a server that is still running.
+func checkMove(ctx context.Context, dir home.Dir, from roster.Machine, to home.State) error {
+	if err := cmp.Or(CheckMachine(to.Self), checkPorts(to)); err != nil {
+		return err
+	}
+	peers := peer.NewClient(dir)
+	defer peers.Close()
+	ctx, cancel := context.WithTimeout(ctx, timing.ChangeTimeout)
+	defer cancel()
+	if _, err := peer.Status.Call(ctx, peers, from, peer.None{}); err == nil {
+		return roster.Refusef("server %s is running at %s, so %s is a copy of its directory. To add this machine, move the copy away and use --join", from.Name, from.At(from.EtcdPort), dir)
+	}
+	return nil
 }

@@ -1,4 +1,4 @@
-package server
+package setup
 
 import (
 	"cmp"
@@ -32,7 +32,7 @@ type StartVerdict struct {
 	Problem string `json:"problem"`
 }
 
-// Rehearse is Setup without its effects, next to the running server. It returns the present state, and the one that the
+// Rehearse is Run without its effects, next to the running server. It returns the present state, and the one that the
 // server would start with.
 func (c StartCheck) Rehearse(ctx context.Context, dir home.Dir, r Request) (was, next home.State, _ error) {
 	was, noState := dir.Load()
@@ -46,7 +46,7 @@ func (c StartCheck) Rehearse(ctx context.Context, dir home.Dir, r Request) (was,
 	}
 	secrets.Settings = c.Settings
 	next.Shared = secrets.Amend(next.Shared)
-	if err := cmp.Or(checkMachine(next.Self), checkListeners(listenersOf(was), listenersOf(next)), checkQuota(dir, was.Settings, next.Settings)); err != nil {
+	if err := cmp.Or(CheckMachine(next.Self), checkListeners(listenersOf(was), listenersOf(next)), checkQuota(dir, was.Settings, next.Settings)); err != nil {
 		return was, next, err
 	}
 	if err := cmp.Or(checkStays(was.Self, next.Self), checkMemory(was.Settings.Memory, next.Settings.Memory, c.Nodes), checkFiles(next.Settings)); err != nil {
@@ -61,12 +61,6 @@ func (c StartCheck) Rehearse(ctx context.Context, dir home.Dir, r Request) (was,
 		next.Shared.StoreCA = "" // its file does not exist yet
 	}
 	return was, next, err
-}
-
-// ServiceFlags returns the flags with which Run starts the agent and the control plane.
-func (cfg Config) ServiceFlags(state home.State) (agent, control []string) {
-	s := services{cfg: cfg}
-	return s.agentArgs(state)[1:], s.controlArgs(state)[1:]
 }
 
 // listener is a socket of a server or its children, and the settings that choose it.

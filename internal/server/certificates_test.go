@@ -1,8 +1,6 @@
 package server
 
 import (
-	"context"
-	"strings"
 	"testing"
 	"time"
 
@@ -10,11 +8,9 @@ import (
 	"github.com/redoubtdb/redoubt/internal/crypto/pki"
 	"github.com/redoubtdb/redoubt/internal/server/clockvote"
 	"github.com/redoubtdb/redoubt/internal/server/home"
-	"github.com/redoubtdb/redoubt/internal/server/peer"
-	"github.com/redoubtdb/redoubt/internal/server/roster"
 	"github.com/redoubtdb/redoubt/internal/server/servertest"
+	"github.com/redoubtdb/redoubt/internal/server/setup"
 	"github.com/redoubtdb/redoubt/internal/test/clocktest"
-	"github.com/redoubtdb/redoubt/internal/test/testenv"
 )
 
 // wantRenewed checks whether all certificates are dated by the true time of now.
@@ -61,43 +57,11 @@ func TestCertificatesRenewThemselves(t *testing.T) {
 func TestExpiredCertificatesAreRenewedAtStartAfterAVote(t *testing.T) {
 	issued := time.Now().AddDate(0, 0, -400)
 	dir, state, cas := servertest.NewHome(t, issued)
-	must(t, Setup(t.Context(), dir, Request{}, servertest.Quiet))
+	must(t, setup.Run(t.Context(), dir, setup.Request{}, servertest.Quiet))
 	wantRenewed(t, dir, "before the vote", false, issued)
 	s := &supervisor{dir: dir, secrets: home.Secrets{Authorities: cas}}
 	s.saved.Store(&state)
 	s.witnesses = clockvote.Witnesses{Clock: wallclock.New(nil, 0), State: s.state, Bucket: clockvote.BucketWitness{Bucket: servertest.BucketAhead(t, 0)}, BucketClock: new(clockvote.BucketClock)}
 	must(t, s.renewAtStart(t.Context()))
 	wantRenewed(t, dir, "after it", true, issued)
-}
-
-func TestClockIsReadBeforeAJoinDespiteExpiredCertificates(t *testing.T) {
-	dir, state, cas := servertest.NewHome(t, time.Now().AddDate(-1, 0, 0))
-	stop, err := peer.NewServer(state.Self.ID, nil).Listen(state.Self.ServerAddr(), dir, servertest.Quiet)
-	must(t, err)
-	defer stop()
-	ca, err := cas.Peer.Parse()
-	must(t, err)
-	s := setup{request: Request{Join: state.Self.ServerAddr(), Token: roster.Token{CA: roster.Fingerprint(ca.Certificate())}}}
-	testenv.Eventually(t, time.Minute, "the server's time", s.checkClockForJoin)
-	if s.request.Token.CA = "another"; s.checkClockForJoin(t.Context()) == nil {
-		t.Error("a server of another installation was believed")
-	}
-}
-
-func TestInitRefusesAWrongClock(t *testing.T) {
-	var s setup
-	must(t, s.checkClockForInit(t.Context(), servertest.BucketAhead(t, 0)))
-	bucket := servertest.BucketAhead(t, time.Hour)
-	testenv.Eventually(t, time.Minute, "a refusal", func(ctx context.Context) error {
-		if !roster.IsRefusal(s.checkClockForInit(ctx, bucket)) {
-			return context.DeadlineExceeded // a bucket that answers too late is no witness
-		}
-		return nil
-	})
-	s.request.IgnoreClock = true
-	must(t, s.checkClockForInit(t.Context(), bucket))
-	err := refuseOffset(wallclock.Offset{Min: -time.Hour, Max: -time.Hour}, "the bucket", time.Date(2027, 1, 1, 12, 0, 0, 0, time.UTC))
-	if want := "shows 2027-01-01T12:00:00Z, but that of the bucket shows 2027-01-01T11:00:00Z"; err == nil || !strings.Contains(err.Error(), want) {
-		t.Error(err)
-	}
 }

@@ -1,4 +1,4 @@
-package server
+package setup
 
 import (
 	"cmp"
@@ -90,7 +90,7 @@ func (s *setup) found(ctx context.Context) error {
 			return err
 		}
 	}
-	s.state, err = foundEtcd(ctx, s.dir, s.state, record.Generation, []roster.Machine{self}, s.log)
+	s.state, err = FoundEtcd(ctx, s.dir, s.state, record.Generation, []roster.Machine{self}, s.log)
 	return err
 }
 
@@ -106,8 +106,8 @@ func (s *setup) findOrigin(ctx context.Context, bucket founding.Bucket) (foundin
 	return bucket.Origin(ctx)
 }
 
-// foundEtcd creates the etcd of a generation that this machine has claimed, and returns the state to save.
-func foundEtcd(ctx context.Context, dir home.Dir, s home.State, generation int, machines []roster.Machine, log *slog.Logger) (home.State, error) {
+// FoundEtcd creates the etcd of a generation that this machine has claimed, and returns the state to save.
+func FoundEtcd(ctx context.Context, dir home.Dir, s home.State, generation int, machines []roster.Machine, log *slog.Logger) (home.State, error) {
 	s.View = roster.View{Generation: generation, Recovering: generation > 1, Machines: machines}
 	founder, err := member.Found(ctx, dir, s.Self, s.View, log)
 	s.View.Members, s.MemberID = []roster.Member{founder}, founder.ID
