@@ -12,6 +12,7 @@ import (
 	"github.com/redoubtdb/redoubt/control/spec"
 	"github.com/redoubtdb/redoubt/control/wire"
 	"github.com/redoubtdb/redoubt/etcdfence"
+	"github.com/redoubtdb/redoubt/internal/server/rollout"
 	"github.com/redoubtdb/redoubt/internal/server/roster"
 	"github.com/redoubtdb/redoubt/node"
 )
@@ -127,7 +128,7 @@ func (d departure) checkSuccessors() error {
 	for _, n := range d.plan() {
 		if n.last {
 			return fmt.Errorf("waiting for a node on another server to load shard %d of cluster %s: %s", n.Shard, n.Cluster,
-				cmp.Or(statusOf(d.clusters[n.Cluster]).Reason, n.Node+" serves until then"))
+				cmp.Or(rollout.StatusOf(d.clusters[n.Cluster]).Reason, n.Node+" serves until then"))
 		}
 	}
 	return nil
@@ -158,7 +159,7 @@ func (d departure) describeRemoval(force bool) (effects []string) {
 		effects = append(effects, fmt.Sprintf("Node %s of cluster %s %s.", n.Node, n.Cluster, fate))
 	}
 	for _, cluster := range slices.Sorted(maps.Keys(d.clusters)) {
-		if statusOf(d.clusters[cluster]).ClusterEndpoint.Address == d.server.Address {
+		if rollout.StatusOf(d.clusters[cluster]).ClusterEndpoint.Address == d.server.Address {
 			effects = append(effects, fmt.Sprintf("The URL of cluster %s names this server, and stops working. `redoubt cluster connection %[1]s` then prints a new one.", cluster))
 		}
 	}

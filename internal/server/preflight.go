@@ -126,7 +126,7 @@ func (s *supervisor) checkStart(ctx context.Context, settings map[string]string)
 	if err != nil {
 		return err
 	}
-	for _, program := range []string{s.cfg.Program, s.engines.own()} {
+	for _, program := range []string{s.cfg.Program, s.engines.Own()} {
 		cmd := process.Command(ctx, program, []string{"server", setup.CheckStartCommand})
 		cmd.Env, cmd.Stdin = append([]string{}, s.cfg.OwnEnv...), bytes.NewReader(question)
 		var verdict setup.StartVerdict

@@ -9,6 +9,7 @@ import (
 	"github.com/redoubtdb/redoubt/control/wire"
 	"github.com/redoubtdb/redoubt/internal/server/home"
 	"github.com/redoubtdb/redoubt/internal/server/peer"
+	"github.com/redoubtdb/redoubt/internal/server/rollout"
 	"github.com/redoubtdb/redoubt/internal/server/roster"
 	"github.com/redoubtdb/redoubt/internal/storage/level"
 	"github.com/redoubtdb/redoubt/internal/telemetry/audit"
@@ -85,7 +86,7 @@ func (in *Installation) step(ctx context.Context, action string, next home.Secre
 // checkFinalized refuses a rotation while a cluster can return to a version that could not follow it.
 func (r rotation) checkFinalized() error {
 	for _, c := range r.clusters {
-		switch status := statusOf(c); {
+		switch status := rollout.StatusOf(c); {
 		case status.Upgrade.FinalizedLevel >= level.KeyFiles:
 		case status.ObservedVersion == 0:
 			return roster.Refusef("cluster %s is still being created: wait for it, or delete it", c.Spec.Name)

@@ -14,6 +14,7 @@ import (
 	"github.com/redoubtdb/redoubt/internal/crypto/masterkey"
 	"github.com/redoubtdb/redoubt/internal/history/clusterlog"
 	"github.com/redoubtdb/redoubt/internal/server/home"
+	"github.com/redoubtdb/redoubt/internal/server/rollout"
 	"github.com/redoubtdb/redoubt/internal/server/roster"
 )
 
@@ -69,7 +70,7 @@ func (r rotation) useKey(saved masterkey.File) (home.Secrets, error) {
 // pairedStores returns the mirror stores whose region follows or leads a cluster with the installation's key.
 func (r rotation) pairedStores(key string) (names []string) {
 	for _, c := range r.clusters {
-		if region := statusOf(c).Region; c.Spec.Mirrored() && c.Spec.EncryptionKey() == key && (c.Spec.Standby || region == nil || region.Generation > 0) {
+		if region := rollout.StatusOf(c).Region; c.Spec.Mirrored() && c.Spec.EncryptionKey() == key && (c.Spec.Standby || region == nil || region.Generation > 0) {
 			names = append(names, c.Spec.MirrorStore)
 		}
 	}
@@ -130,7 +131,7 @@ func (in *Installation) UseMasterKey(ctx context.Context, saved masterkey.File, 
 
 // checkDataKeys returns an error until a cluster's primaries encrypt with data keys that a master key has wrapped.
 func (in *Installation) checkDataKeys(ctx context.Context, c wire.Resource[spec.Cluster], masterKey string) error {
-	status := statusOf(c)
+	status := rollout.StatusOf(c)
 	if c.Spec.EncryptionKey() != in.State.Shared.Key || status.Region != nil && status.Region.Role == spec.RoleStandby {
 		return nil
 	}

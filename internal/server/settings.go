@@ -20,6 +20,7 @@ import (
 	"github.com/redoubtdb/redoubt/internal/server/home"
 	"github.com/redoubtdb/redoubt/internal/server/login"
 	"github.com/redoubtdb/redoubt/internal/server/peer"
+	"github.com/redoubtdb/redoubt/internal/server/rollout"
 	"github.com/redoubtdb/redoubt/internal/server/roster"
 	"github.com/redoubtdb/redoubt/internal/server/timing"
 	"github.com/redoubtdb/redoubt/internal/telemetry/audit"
@@ -299,7 +300,7 @@ func (in *Installation) restartCluster(ctx context.Context, name string) error {
 	defer api.Close()
 	now, requested := time.Now().UTC(), false
 	return in.awaitClusters(ctx, func(ctx context.Context, c wire.Resource[spec.Cluster]) error {
-		switch status := statusOf(c); {
+		switch status := rollout.StatusOf(c); {
 		case c.Spec.Name != name:
 		case !requested:
 			_, err := api.Clusters.Patch(ctx, name, c.Version, map[string]any{"restarted_at": now})
@@ -341,5 +342,5 @@ func (in *Installation) liveClusters(ctx context.Context) (all []wire.Resource[s
 }
 
 func isDefunct(c wire.Resource[spec.Cluster]) bool {
-	return c.Deleting != nil || statusOf(c).Status == spec.CreateFailed
+	return c.Deleting != nil || rollout.StatusOf(c).Status == spec.CreateFailed
 }

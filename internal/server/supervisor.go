@@ -33,6 +33,7 @@ import (
 	"github.com/redoubtdb/redoubt/internal/server/peer"
 	"github.com/redoubtdb/redoubt/internal/server/process"
 	"github.com/redoubtdb/redoubt/internal/server/rolemove"
+	"github.com/redoubtdb/redoubt/internal/server/rollout"
 	"github.com/redoubtdb/redoubt/internal/server/roster"
 	"github.com/redoubtdb/redoubt/internal/server/timing"
 	"github.com/redoubtdb/redoubt/internal/telemetry/audit"
@@ -81,14 +82,13 @@ type supervisor struct {
 	bucket  founding.Bucket
 	hints   *founding.HintCache
 	clock   *member.Clock
-	engines engines
+	engines rollout.Engines
 	started time.Time
 	exit    context.CancelCauseFunc
 
 	witnesses clockvote.Witnesses
 
-	resources *store.Store          // of tendEngines
-	rollout   atomic.Pointer[error] // its last result of upgradeNext
+	upgrader *rollout.Upgrader
 
 	status atomic.Pointer[roster.Status]
 	saved  atomic.Pointer[home.State]
@@ -132,7 +132,7 @@ func Run(ctx context.Context, cfg Config) (err error) {
 	if err := s.startRevision(); err != nil {
 		return err
 	}
-	if s.engines, err = installEngine(s.dir, cfg.Program, node.Version()); err != nil {
+	if s.engines, err = rollout.InstallEngine(s.dir, cfg.Program, node.Version()); err != nil {
 		return err
 	}
 	if s.bucket, err = founding.Open(ctx, s.dir.StoreConfig(state.Shared)); err != nil {
@@ -156,9 +156,10 @@ func Run(ctx context.Context, cfg Config) (err error) {
 	}
 	defer s.local.Close()
 	child := func(name string) *process.Child {
-		return &process.Child{Name: name, Program: s.engines.own(), Dir: s.dir, Output: cfg.Output, Log: s.log}
+		return &process.Child{Name: name, Program: s.engines.Own(), Dir: s.dir, Output: cfg.Output, Log: s.log}
 	}
 	s.member, s.services = child(process.Etcd), services{cfg: cfg, etcd: s.etcd, agent: child("agent"), control: child(process.Control)}
+	s.assemble()
 	return s.run(ctx)
 }
 
@@ -187,7 +188,7 @@ func (s *supervisor) run(ctx context.Context) error {
 	background.Go(func() { s.repeat(ctx, 2*timing.Tick, "cannot record the age of etcd's data", s.exchangeClocks) })
 	background.Go(func() { s.repeat(ctx, recordsEvery, "cannot check the installation's record", s.keepRecords) })
 	background.Go(func() { s.hints.Run(ctx, s.state(), func() bool { return s.status.Load().Quorum }) })
-	background.Go(func() { s.repeat(ctx, 3*timing.Tick, "cannot update the clusters' engines", s.tendEngines) })
+	background.Go(func() { s.repeat(ctx, 3*timing.Tick, "cannot update the clusters' engines", s.upgrader.Tend) })
 	background.Go(func() { c.watchLeadership(ctx, func() roster.View { return s.state().View }, &s.moves) })
 	background.Go(func() { s.reportSuspects(ctx) })
 	background.Go(func() { s.reviewSuspects(ctx) })
@@ -253,10 +254,7 @@ func (s *supervisor) publish(status roster.Status, problem error) {
 	if status.Problem = ""; problem != nil {
 		status.Problem = problem.Error()
 	}
-	status.Rollout, status.Settings = "", s.describeRevision()
-	if stopped := s.rollout.Load(); stopped != nil && *stopped != nil {
-		status.Rollout = (*stopped).Error()
-	}
+	status.Rollout, status.Settings = s.upgrader.Waiting(), s.describeRevision()
 	s.meter.readiness.note(status, time.Now())
 	if was := s.status.Swap(&status); was == nil || causeOf(was.Problem) != causeOf(status.Problem) {
 		s.log.Info("server status", "server", s.self.Name, "status", cmp.Or(status.Problem, "ready"))

@@ -67,6 +67,7 @@ var plan = []rule{
 	{pkg: "internal/server/takeover"},
 	{pkg: "internal/server/member"},
 	{pkg: "internal/server/setup"},
+	{pkg: "internal/server/rollout"},
 	{pkg: "internal/control/keywrap"},
 	{pkg: "internal/jobs/region", tests: "TestSwitchoverFromEitherRegion|TestBothRegionsArePromoted"},
 	{pkg: "internal/jobs/region", kind: compute}, // under virtual time

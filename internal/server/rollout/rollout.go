@@ -1,4 +1,4 @@
-package server
+package rollout
 
 import (
 	"cmp"
@@ -13,7 +13,7 @@ import (
 // clusters wait: the next one or an upgraded one is unhealthy, or one was rolled back. Both are nil if all are done.
 func nextUpgrade(clusters []wire.Resource[spec.Cluster], version string) (next *wire.Resource[spec.Cluster], stopped error) {
 	for _, c := range clusters {
-		status, outdated := statusOf(c), supersedes(version, c.Spec.EngineVersion)
+		status, outdated := StatusOf(c), supersedes(version, c.Spec.EngineVersion)
 		switch {
 		case c.Deleting != nil:
 			continue
@@ -40,7 +40,8 @@ func nextUpgrade(clusters []wire.Resource[spec.Cluster], version string) (next *
 	return next, nil
 }
 
-func statusOf(c wire.Resource[spec.Cluster]) (status spec.ClusterStatus) {
+// StatusOf decodes a cluster's status.
+func StatusOf(c wire.Resource[spec.Cluster]) (status spec.ClusterStatus) {
 	_ = json.Unmarshal(c.Status, &status) // a new cluster has none
 	return status
 }
