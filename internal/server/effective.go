@@ -12,6 +12,7 @@ import (
 	"github.com/redoubtdb/redoubt/control/wire"
 	"github.com/redoubtdb/redoubt/internal/server/home"
 	"github.com/redoubtdb/redoubt/internal/server/peer"
+	"github.com/redoubtdb/redoubt/internal/server/revisions"
 	"github.com/redoubtdb/redoubt/internal/server/timing"
 )
 
@@ -104,7 +105,7 @@ func (in *Installation) Settings(ctx context.Context) (all wire.Settings, _ erro
 			continue
 		}
 		byMachine[m.Name] = list
-		if status := s.Statuses[m.ID].Settings; status != nil && status.Pending == needsApply {
+		if status := s.Statuses[m.ID].Settings; status != nil && status.Pending == revisions.NeedsApply {
 			all.Applying = true
 		}
 	}

@@ -16,6 +16,7 @@ import (
 	"github.com/redoubtdb/redoubt/internal/crypto/pki"
 	"github.com/redoubtdb/redoubt/internal/server/home"
 	"github.com/redoubtdb/redoubt/internal/server/peer"
+	"github.com/redoubtdb/redoubt/internal/server/revisions"
 	"github.com/redoubtdb/redoubt/internal/server/roster"
 	"github.com/redoubtdb/redoubt/internal/server/timing"
 )
@@ -180,7 +181,7 @@ func describeRestarts(s roster.Survey, outlooks map[string]peer.Outlook, all fle
 		if o.Relay {
 			relays = append(relays, m.Name)
 		}
-		stale, _ := staleClusters(all.Assigned[m.Name], all.Statuses[m.Name], s.Statuses[m.ID].Settings.NodesSince) // a node without a status is new
+		stale, _ := revisions.StaleClusters(all.Assigned[m.Name], all.Statuses[m.Name], s.Statuses[m.ID].Settings.NodesSince) // a node without a status is new
 		clusters = append(clusters, stale...)
 		for _, a := range all.Assigned[m.Name] {
 			if o.Nodes && a.Goal == fleet.Run {

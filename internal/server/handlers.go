@@ -39,9 +39,9 @@ func (s *supervisor) listen() (stop func(), err error) {
 	peer.Reach.Handle(server, answerReach)
 	peer.Trial.Handle(server, s.answerTrial)
 	peer.OldDisks.Handle(server, func(ctx context.Context, _ peer.None) ([]rescue.Disk, error) { return member.ReadOldDisks(ctx, s.dir) })
-	peer.Preflight.Handle(server, s.answerPreflight)
+	peer.Preflight.Handle(server, s.preflight.Answer)
 	peer.Restart.Handle(server, func(ctx context.Context, _ peer.None) (peer.None, error) {
-		if _, err := s.answerPreflight(ctx, peer.Proposal{Restart: true}); err != nil {
+		if _, err := s.preflight.Answer(ctx, peer.Proposal{Restart: true}); err != nil {
 			return peer.None{}, err
 		}
 		s.announceRestart(ctx)

@@ -1,6 +1,9 @@
 package server
 
-import "github.com/redoubtdb/redoubt/internal/server/rollout"
+import (
+	"github.com/redoubtdb/redoubt/internal/server/revisions"
+	"github.com/redoubtdb/redoubt/internal/server/rollout"
+)
 
 // assemble creates the parts that both the loops and the peer API use. Each gets only its dependencies. They read the
 // supervisor's state and status through functions, and none takes its lock, except through catchUp.
@@ -8,5 +11,18 @@ func (s *supervisor) assemble() {
 	s.upgrader = &rollout.Upgrader{
 		Dir: s.dir, Engines: s.engines, Etcd: s.etcd, Local: s.local, Peers: s.peers,
 		State: s.state, Status: s.status.Load, Log: s.log,
+	}
+
+	s.writer = revisions.Writer{
+		Dir: s.dir, Self: s.self, Etcd: s.etcd, Peers: s.peers, Bucket: s.bucket, Credentials: s.revision.credentials,
+		State: s.state, Status: s.status.Load,
+	}
+	s.follower = &revisions.Follower{
+		Dir: s.dir, Self: s.self, Etcd: s.etcd, Peers: s.peers, Bucket: s.bucket,
+		Status: s.status.Load, CatchUp: s.catchUp, Log: s.log,
+	}
+	s.preflight = revisions.Preflight{
+		Writer: s.writer, Started: s.revision.started, ReadBucket: s.readBucket,
+		Program: s.cfg.Program, OwnProgram: s.engines.Own(), Args: s.cfg.Args, OwnEnv: s.cfg.OwnEnv,
 	}
 }

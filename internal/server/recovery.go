@@ -71,7 +71,7 @@ func (s *supervisor) resetEtcd(ctx context.Context, force bool) error {
 	case !l.Certain && !force:
 		return roster.Refusal("etcd has no quorum, but enough voters may still have their data: bring them back, or add --force if they are gone for good")
 	}
-	if err := s.compareCAs(ctx); err != nil {
+	if err := s.follower.CompareCAs(ctx); err != nil {
 		return err
 	}
 	record, err := s.bucket.Latest(ctx)

@@ -1,28 +1,19 @@
 package server
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"slices"
-	"sync/atomic"
-	"time"
 
-	"github.com/redoubtdb/redoubt/control/fleet"
-	"github.com/redoubtdb/redoubt/internal/base/backoff"
+	"github.com/redoubtdb/redoubt/internal/server/founding"
 	"github.com/redoubtdb/redoubt/internal/server/home"
 	"github.com/redoubtdb/redoubt/internal/server/peer"
+	"github.com/redoubtdb/redoubt/internal/server/revisions"
 	"github.com/redoubtdb/redoubt/internal/server/roster"
 	"github.com/redoubtdb/redoubt/internal/server/setup"
 	"github.com/redoubtdb/redoubt/internal/server/timing"
 	"github.com/redoubtdb/redoubt/internal/telemetry/audit"
 )
-
-// revisionsEvery is how often a machine asks the others for a revision that it has missed.
-const revisionsEvery = 10 * time.Second
-
-const needsApply = "changed settings need restarts: run `redoubt server apply`"
 
 // revisionState is what a supervisor knows about the settings that its processes run with.
 type revisionState struct {
@@ -30,9 +21,6 @@ type revisionState struct {
 	started     home.StartSums
 	shared      home.Shared     // at the start
 	amendments  home.Amendments // at the start
-
-	staleNodes atomic.Bool // some have started with other settings
-	missedCAs  atomic.Bool // the bucket names a CA that this machine does not know
 }
 
 // startRevision prepares the settings of the processes. It precedes the start of the agent.
@@ -63,8 +51,8 @@ func (s *supervisor) describeRevision() *roster.Settings {
 	d := &roster.Settings{Revision: s.secrets.Revision, Restart: s.startSums() != s.revision.started, NodesSince: s.state().Nodes.Since}
 	d.AutomaticMoves, d.Preflight = s.secrets.AutomaticMoves(), true
 	switch {
-	case d.Restart, s.revision.staleNodes.Load():
-		d.Pending = needsApply
+	case d.Restart, s.follower.HasStaleNodes():
+		d.Pending = revisions.NeedsApply
 	case s.secrets.RotatesCAs():
 		d.Pending = "a rotation of the CAs waits for `redoubt server rotate ca --confirm`"
 	case s.secrets.NextKey != "":
@@ -75,7 +63,7 @@ func (s *supervisor) describeRevision() *roster.Settings {
 
 func (s *supervisor) handleRevisions(server *peer.Server) {
 	peer.Amend.Handle(server, func(ctx context.Context, a peer.Amendment) (peer.None, error) {
-		if a.Event.Action == trustCAAction { // the command has dated the new CAs by this machine's clock
+		if a.Event.Action == revisions.TrustCAAction { // the command has dated the new CAs by this machine's clock
 			if err := s.witnesses.CheckClockForIssuing(ctx); err != nil {
 				return peer.None{}, err
 			}
@@ -93,7 +81,7 @@ func (s *supervisor) handleRevisions(server *peer.Server) {
 		return peer.None{}, s.catchUp(ctx, from)
 	})
 	s.handleOptions(server)
-	peer.TryOwnCredentials.Handle(server, s.tryOwnCredentials)
+	peer.TryOwnCredentials.Handle(server, s.preflight.TryOwnCredentials)
 	peer.Audit.Handle(server, func(_ context.Context, e audit.Event) (peer.None, error) {
 		s.cfg.Audit.Record(e)
 		return peer.None{}, nil
@@ -140,64 +128,38 @@ func (s *supervisor) adoptRevision(next home.Secrets) error {
 	return nil
 }
 
-// followRevisions runs until ctx ends. It needs no quorum, because a recovery may depend on new access keys.
-func (s *supervisor) followRevisions(ctx context.Context) {
-	nodesChecked := false
-	for pause := timing.Tick; backoff.Sleep(ctx, pause) == nil; {
-		status := s.status.Load()
-		survey, _ := s.peers.Survey(ctx, status.View)
-		if from, newest := survey.NewestSettings(); newest > status.Settings.Revision {
-			if err := s.catchUp(ctx, from); err != nil && ctx.Err() == nil {
-				s.log.Warn("cannot adopt the installation's new settings", "err", err)
-			}
-		}
-		limited, cancel := context.WithTimeout(ctx, timing.EtcdTimeout)
-		if !status.Quorum {
-			_ = s.compareCAs(limited) // search reports the result
-		} else if !nodesChecked && status.Settings.Revision > 0 {
-			if all, err := fleet.Open(s.etcd, fleet.Options{}).Overview(limited); err == nil {
-				stale, err := staleClusters(all.Assigned[s.self.Name], all.Statuses[s.self.Name], status.Settings.NodesSince)
-				nodesChecked = err == nil && len(stale) == 0
-				s.revision.staleNodes.Store(len(stale) > 0)
-			}
-		}
-		if cancel(); !s.revision.staleNodes.Load() {
-			pause = revisionsEvery
-		} else {
-			pause = timing.Tick // so that the request for a restart ends with it
+var errStopping = errors.New("the server is stopping")
+
+// amend makes the next revision. The supervisor does it, because a command may lack the service's way to the bucket.
+func (s *supervisor) amend(ctx context.Context, a peer.Amendment) (err error) {
+	defer func() { s.cfg.Audit.Record(withOutcome(a.Event, err)) }()
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 2*timing.ChangeTimeout)
+	defer cancel()
+	for _, name := range a.Regions {
+		if err := revisions.CheckRegionHolds(ctx, s.cfg.MirrorStore, name, a.Next.KeyFile().Keys().ID()); err != nil {
+			return fmt.Errorf("the region of mirror store %s: %w. If it is lost, or has received the key in another way, add --skip-other-regions", name, err)
 		}
 	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	switch {
+	case s.stopped:
+		return errStopping
+	case a.Next.Revision != s.secrets.Revision:
+		return founding.ErrConcurrent
+	}
+	if a.Next.Revision, err = s.writer.Record(ctx, s.secrets, s.secrets.Adopt(a.Next)); err != nil {
+		return errors.Join(err, s.revision.credentials.Update(s.secrets))
+	}
+	a.Event.Resource = fmt.Sprint("revision/", a.Next.Revision)
+	return s.adoptRevision(a.Next)
 }
 
-// staleClusters returns the clusters of one machine's nodes that have started before a time on its clock.
-func staleClusters(assigned map[string]fleet.Assignment, statuses map[string]fleet.Status, since time.Time) (names []string, err error) {
-	for node, a := range assigned {
-		switch status, reported := statuses[node]; {
-		case a.Goal != fleet.Run:
-		case !reported:
-			err = fmt.Errorf("waiting for the agent of node %s", node)
-		case !status.Started.IsZero() && status.Started.Before(since):
-			names = append(names, a.Cluster)
+func withOutcome(e audit.Event, err error) audit.Event {
+	if err != nil {
+		if e.Outcome, e.Reason = audit.Failed, fmt.Sprintf("%.1000s", err); roster.IsRefusal(err) {
+			e.Outcome = audit.Denied
 		}
 	}
-	return names, err
-}
-
-// compareCAs returns a Refusal if this machine's directory is from before a rotation of the CAs.
-func (s *supervisor) compareCAs(ctx context.Context) error {
-	latest, noBucket := s.bucket.LatestRevision(ctx)
-	own, err := s.dir.Secrets()
-	if err = cmp.Or(noBucket, err); err != nil {
-		return err
-	}
-	s.revision.missedCAs.Store(latest.Number > own.Revision && !slices.Contains([]string{own.Authorities.Peer.Cert, own.OtherCAs().Peer.Cert}, latest.PeerCA))
-	return s.refuseMissedCAs()
-}
-
-func (s *supervisor) refuseMissedCAs() error {
-	if !s.revision.missedCAs.Load() {
-		return nil
-	}
-	return roster.Refusef("the CAs were rotated since this directory was in use. Run `redoubt server remove %s` on another server, "+home.RejoinAdvice+
-		". If no other server is left, use --init --rebuild instead", s.self.Name, s.dir)
+	return e
 }

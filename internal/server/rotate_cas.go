@@ -10,12 +10,10 @@ import (
 	"github.com/redoubtdb/redoubt/internal/crypto/pki"
 	"github.com/redoubtdb/redoubt/internal/etcd/etcdset"
 	"github.com/redoubtdb/redoubt/internal/server/home"
+	"github.com/redoubtdb/redoubt/internal/server/revisions"
 	"github.com/redoubtdb/redoubt/internal/server/roster"
 	"github.com/redoubtdb/redoubt/internal/server/timing"
 )
-
-// trustCAAction is the audit action of the step that creates CAs.
-const trustCAAction = "server.trust-ca"
 
 // recovered reports whether etcd was replaced since the newest CAs were created. The new one knows neither the earlier
 // removals nor the machines that were lost with the old one.
@@ -61,7 +59,7 @@ func (in *Installation) TrustNewCAs(ctx context.Context) error {
 		err = in.checkOneEtcd(ctx)
 	}
 	if err == nil {
-		_, err = in.step(ctx, trustCAAction, next)
+		_, err = in.step(ctx, revisions.TrustCAAction, next)
 	}
 	return err
 }

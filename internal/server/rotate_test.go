@@ -2,7 +2,6 @@ package server
 
 import (
 	"encoding/json"
-	"errors"
 	"fmt"
 	"maps"
 	"os"
@@ -21,7 +20,6 @@ import (
 	"github.com/redoubtdb/redoubt/internal/crypto/pki"
 	"github.com/redoubtdb/redoubt/internal/server/founding"
 	"github.com/redoubtdb/redoubt/internal/server/home"
-	"github.com/redoubtdb/redoubt/internal/server/peer"
 	"github.com/redoubtdb/redoubt/internal/server/roster"
 	"github.com/redoubtdb/redoubt/internal/server/servertest"
 )
@@ -149,29 +147,6 @@ func TestNoMasterKeyIsDropped(t *testing.T) {
 	}
 	if s := (home.Secrets{MasterKey: a.With(b).Encode()}).Adopt(home.Secrets{MasterKey: a.Encode()}); !s.KeyFile().Covers(b) {
 		t.Error("a revision has dropped a key")
-	}
-}
-
-func TestOnlyAnUnusedRevisionIsSuperseded(t *testing.T) {
-	dir, state, _ := servertest.NewHome(t, time.Now())
-	author := &supervisor{dir: dir, self: state.Self, log: servertest.Quiet}
-	s := &supervisor{self: roster.Machine{ID: "two"}, peers: peer.NewClient(dir)}
-	defer s.peers.Close()
-	author.saved.Store(&state)
-	s.saved.Store(&state)
-	latest := founding.Revision{Number: 1, Author: state.Self.ID}
-	if s.checkSuperseding(t.Context(), latest) == nil {
-		t.Error("the revision of a silent machine is superseded")
-	}
-	stop, err := author.listen()
-	must(t, err)
-	defer stop()
-	must(t, s.checkSuperseding(t.Context(), latest))
-	author.mu.Lock()
-	author.secrets.Revision = 1
-	author.mu.Unlock()
-	if err := s.checkSuperseding(t.Context(), latest); !errors.Is(err, founding.ErrConcurrent) {
-		t.Errorf("one that its author has adopted: %v", err)
 	}
 }
 

@@ -126,7 +126,7 @@ func (s *supervisor) search(ctx context.Context, known roster.View, unread error
 	case established > known.Generation && !recovered, absence.Generation > known.Generation && !hints.Heartbeats[absence.Generation].View.Recovering:
 		return fmt.Errorf("the installation was recovered without this machine: "+home.RejoinAdvice, s.dir)
 	case found > 0 && unread != nil:
-		return cmp.Or(s.refuseMissedCAs(), fmt.Errorf("%w, which another server reaches: %w", etcdstate.ErrNoQuorum, unread))
+		return cmp.Or(s.follower.RefuseMissedCAs(), fmt.Errorf("%w, which another server reaches: %w", etcdstate.ErrNoQuorum, unread))
 	case found > 0:
 	case established > known.Generation:
 		return errors.New("a recovery has replaced its etcd: waiting for the servers of the new one")
@@ -134,9 +134,9 @@ func (s *supervisor) search(ctx context.Context, known roster.View, unread error
 		return fmt.Errorf("another server does not list this machine, and has no record of its removal. If that server runs from an old copy of its "+
 			"directory, stop it. If you have removed this machine, "+home.RejoinAdvice, s.dir)
 	case lost:
-		return cmp.Or(s.refuseMissedCAs(), errors.New("etcd's data is lost, or is an old copy: run `redoubt recover --all` on one server"))
+		return cmp.Or(s.follower.RefuseMissedCAs(), errors.New("etcd's data is lost, or is an old copy: run `redoubt recover --all` on one server"))
 	}
-	return cmp.Or(s.refuseMissedCAs(), etcdstate.ErrNoQuorum)
+	return cmp.Or(s.follower.RefuseMissedCAs(), etcdstate.ErrNoQuorum)
 }
 
 // exchangeClocks learns the clocks of etcd's members, and advances that of its own.

@@ -20,6 +20,7 @@ import (
 	"github.com/redoubtdb/redoubt/internal/server/home"
 	"github.com/redoubtdb/redoubt/internal/server/login"
 	"github.com/redoubtdb/redoubt/internal/server/peer"
+	"github.com/redoubtdb/redoubt/internal/server/revisions"
 	"github.com/redoubtdb/redoubt/internal/server/rollout"
 	"github.com/redoubtdb/redoubt/internal/server/roster"
 	"github.com/redoubtdb/redoubt/internal/server/timing"
@@ -263,7 +264,7 @@ func (in *Installation) restartStaleClusters(ctx context.Context, s roster.Surve
 		for _, m := range s.Machines {
 			if settings := s.Statuses[m.ID].Settings; err == nil && settings != nil && !m.Removing {
 				var names []string
-				names, err = staleClusters(all.Assigned[m.Name], all.Statuses[m.Name], settings.NodesSince)
+				names, err = revisions.StaleClusters(all.Assigned[m.Name], all.Statuses[m.Name], settings.NodesSince)
 				stale = append(stale, names...)
 			}
 		}

@@ -32,6 +32,7 @@ import (
 	"github.com/redoubtdb/redoubt/internal/server/member"
 	"github.com/redoubtdb/redoubt/internal/server/peer"
 	"github.com/redoubtdb/redoubt/internal/server/process"
+	"github.com/redoubtdb/redoubt/internal/server/revisions"
 	"github.com/redoubtdb/redoubt/internal/server/rolemove"
 	"github.com/redoubtdb/redoubt/internal/server/rollout"
 	"github.com/redoubtdb/redoubt/internal/server/roster"
@@ -88,7 +89,10 @@ type supervisor struct {
 
 	witnesses clockvote.Witnesses
 
-	upgrader *rollout.Upgrader
+	writer    revisions.Writer
+	follower  *revisions.Follower
+	preflight revisions.Preflight
+	upgrader  *rollout.Upgrader
 
 	status atomic.Pointer[roster.Status]
 	saved  atomic.Pointer[home.State]
@@ -196,7 +200,7 @@ func (s *supervisor) run(ctx context.Context) error {
 	background.Go(func() { s.monitor(ctx) })
 	background.Go(func() { s.witnesses.Watch(ctx, s.log) })
 	background.Go(func() { s.finishRestart(ctx) })
-	background.Go(func() { s.followRevisions(ctx) })
+	background.Go(func() { s.follower.Run(ctx) })
 	s.services.tokens = etcdwatch.NewFlag(ctx, s.etcd, login.TokensPrefix)
 	defer s.services.tokens.Close()
 	for pause := timing.FastTick; backoff.Sleep(ctx, pause) == nil; {

@@ -68,6 +68,7 @@ var plan = []rule{
 	{pkg: "internal/server/member"},
 	{pkg: "internal/server/setup"},
 	{pkg: "internal/server/rollout"},
+	{pkg: "internal/server/revisions"},
 	{pkg: "internal/control/keywrap"},
 	{pkg: "internal/jobs/region", tests: "TestSwitchoverFromEitherRegion|TestBothRegionsArePromoted"},
 	{pkg: "internal/jobs/region", kind: compute}, // under virtual time

@@ -1,4 +1,4 @@
-package server
+package revisions
 
 import (
 	"strings"
@@ -21,15 +21,15 @@ func TestStaleCopyIsRefusedWithoutThePresentEndpoint(t *testing.T) {
 		t.Cleanup(func() { b.Close() })
 		return b
 	}
-	s := &supervisor{self: v.Machines[0], bucket: open("revoked"), etcd: stores.StartEtcd(t, 1, stores.EtcdOptions{}).Client(t)}
-	s.saved.Store(&home.State{View: v})
+	s := Writer{Self: v.Machines[0], Bucket: open("revoked"), Etcd: stores.StartEtcd(t, 1, stores.EtcdOptions{}).Client(t)}
+	s.State = func() home.State { return home.State{View: v} }
 	other, shared := open(s3.SecretKey), home.Shared{StoreEndpoint: s3.Endpoint}
 	must(t, new(founding.Beater).Beat(ctx, other, v, nil))
 	for _, why := range []string{"neither", "a copy"} {
 		if err := s.checkSameBucket(ctx, other, shared); !roster.IsRefusal(err) || !strings.Contains(err.Error(), why) {
 			t.Errorf("got %v, want %q", err, why)
 		}
-		must(t, roster.RecordHeartbeat(ctx, s.etcd, time.Now()))
+		must(t, roster.RecordHeartbeat(ctx, s.Etcd, time.Now()))
 	}
 	must(t, new(founding.Beater).Beat(ctx, other, v, nil))
 	must(t, s.checkSameBucket(ctx, other, shared))
