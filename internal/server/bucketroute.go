@@ -38,9 +38,10 @@ type bucketRoute struct {
 
 func (s *supervisor) bucketRoute() bucketRoute {
 	return bucketRoute{
-		self: s.self.Name, history: &s.moves, withdrawn: &s.withdrawn, log: s.log, inDoubt: s.meter.bucketInDoubt,
-		held:  func() bool { return s.fitness().MovesOff || s.state().View.Recovering },
-		trial: s.tryEverywhere, complain: s.complainOfOwnShards,
+		self: s.self.Name, history: &s.moves, withdrawn: &s.withdrawn, log: s.log,
+		inDoubt: func() bool { return s.meter.BucketInDoubt(trialTime) },
+		held:    func() bool { return s.fitness().MovesOff || s.state().View.Recovering },
+		trial:   s.tryEverywhere, complain: s.complainOfOwnShards,
 	}
 }
 

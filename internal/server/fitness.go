@@ -80,7 +80,7 @@ func (s *supervisor) describeMoves(v *health.Vitals) {
 
 // fitness returns this machine's report. It waits for neither the disk nor etcd.
 func (s *supervisor) fitness() rolemove.Report {
-	status, r := s.status.Load(), s.meter.fitness()
+	status, r := s.status.Load(), s.meter.Fitness()
 	r.Machine, r.Attempts = s.self.Name, s.moves.recent()
 	r.MovesOff, r.Stopping = status.Settings.AutomaticMoves != roster.MovesOn, status.Problem == roster.StoppingProblem
 	r.EtcdStalled = !status.Quorum || status.Serving == 0

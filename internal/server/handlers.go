@@ -30,10 +30,10 @@ func (s *supervisor) listen() (stop func(), err error) {
 		// A recovery relies on this, so it is not left to the last check.
 		hasData, err := member.HasData(s.dir)
 		status.HasData, status.Clock = hasData || err != nil, s.clock.Known()
-		status.DiskWasSlow = s.meter.diskWasSlow()
+		status.DiskWasSlow = s.meter.DiskWasSlow()
 		return status, nil
 	})
-	s.meter.handle(server, s.dir, s.describeMoves)
+	s.meter.Handle(server, s.dir, s.describeMoves)
 	peer.Fitness.Handle(server, func(context.Context, peer.None) (rolemove.Report, error) { return s.fitness(), nil })
 	peer.Suspect.Handle(server, s.hearComplaint)
 	peer.Reach.Handle(server, answerReach)

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"github.com/redoubtdb/redoubt/internal/server/checkup"
 	"github.com/redoubtdb/redoubt/internal/server/revisions"
 	"github.com/redoubtdb/redoubt/internal/server/rollout"
 )
@@ -24,5 +25,10 @@ func (s *supervisor) assemble() {
 	s.preflight = revisions.Preflight{
 		Writer: s.writer, Started: s.revision.started, ReadBucket: s.readBucket,
 		Program: s.cfg.Program, OwnProgram: s.engines.Own(), Args: s.cfg.Args, OwnEnv: s.cfg.OwnEnv,
+	}
+
+	s.monitor = checkup.Monitor{
+		Etcd: s.etcd, Local: s.local, Peers: s.peers, BucketClock: &s.meter.BucketClock,
+		State: s.state, Status: s.status.Load, Checked: s.checked.Load, Report: s.cfg.ReportHealth, Log: s.log,
 	}
 }

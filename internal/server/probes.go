@@ -2,10 +2,17 @@ package server
 
 import (
 	"context"
+	"slices"
 	"time"
 
+	"github.com/redoubtdb/redoubt/control/wire"
+	"github.com/redoubtdb/redoubt/internal/health"
+	"github.com/redoubtdb/redoubt/internal/server/checkup"
+	"github.com/redoubtdb/redoubt/internal/server/clockvote"
 	"github.com/redoubtdb/redoubt/internal/server/founding"
 	"github.com/redoubtdb/redoubt/internal/server/peer"
+	"github.com/redoubtdb/redoubt/internal/server/roster"
+	"github.com/redoubtdb/redoubt/internal/server/timing"
 )
 
 // MemberMetrics implements doctor.Servers.
@@ -27,4 +34,42 @@ func (in *Installation) CheckConditions(ctx context.Context) error {
 	}
 	defer bucket.Close()
 	return bucket.CheckConditions(ctx, in.State.View.Generation)
+}
+
+// HealthFacts checks all machines now, and all clusters unless only names one.
+func (in *Installation) HealthFacts(ctx context.Context, only string) health.Facts {
+	c := checkup.Checkup{Etcd: in.etcd, Peers: in.peers}
+	defer c.Release()
+	in.reload()
+	f := c.Facts(ctx, in.State, only)
+	in.addBucketClock(ctx, f.Installation)
+	return f
+}
+
+// MachinesHealth returns the health of the machines of a Survey, without that of the clusters.
+func (in *Installation) MachinesHealth(ctx context.Context, s roster.Survey, quorum bool) wire.Health {
+	f := health.Facts{Installation: checkup.DescribeMachines(ctx, in.etcd, in.peers, in.State.Self, s, quorum), Now: time.Now()}
+	if quorum && !s.Recovering {
+		ctx, cancel := context.WithTimeout(ctx, timing.EtcdTimeout)
+		defer cancel()
+		f.Fleet = health.GatherHosts(ctx, in.etcd)
+	}
+	in.addBucketClock(ctx, f.Installation)
+	return health.Derive(f)
+}
+
+// addBucketClock reads the bucket's clock if servers run, but none can be asked for its own reading. That is how a
+// wrong clock shows on a sole server.
+func (in *Installation) addBucketClock(ctx context.Context, seen *health.Installation) {
+	if len(seen.Clocks()) == 0 || slices.ContainsFunc(seen.Machines, func(m health.Machine) bool { return m.Up }) {
+		return
+	}
+	bucket, err := founding.Open(ctx, in.Dir.StoreConfig(in.State.Shared))
+	if err != nil {
+		return
+	}
+	defer bucket.Close()
+	var c clockvote.BucketClock
+	c.Refresh(ctx, clockvote.BucketWitness{Bucket: bucket, Dir: in.Dir, Shared: in.State.Shared})
+	seen.BucketClock = c.Offset()
 }

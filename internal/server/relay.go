@@ -19,7 +19,7 @@ func (s *supervisor) relayGuard() *relayguard.Guard {
 	c := s.coordinator()
 	return relayguard.New(relayguard.Config{
 		Machine: s.self.Name, Relay: agent.RelayIn(s.dir.Path(home.Agent)), Proc: os.DirFS("/proc"), Logger: s.log,
-		Own: s.meter.prober.Report, Others: s.probesOfOthers,
+		Own: s.meter.Prober.Report, Others: s.probesOfOthers,
 		Held: func() bool {
 			return s.status.Load().Settings.AutomaticMoves != roster.MovesOn || s.state().View.Recovering
 		},

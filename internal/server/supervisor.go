@@ -24,6 +24,7 @@ import (
 	"github.com/redoubtdb/redoubt/internal/crypto/pki"
 	"github.com/redoubtdb/redoubt/internal/etcd/etcdwatch"
 	"github.com/redoubtdb/redoubt/internal/health/probe"
+	"github.com/redoubtdb/redoubt/internal/server/checkup"
 	"github.com/redoubtdb/redoubt/internal/server/clockvote"
 	"github.com/redoubtdb/redoubt/internal/server/etcdstate"
 	"github.com/redoubtdb/redoubt/internal/server/founding"
@@ -37,6 +38,7 @@ import (
 	"github.com/redoubtdb/redoubt/internal/server/rollout"
 	"github.com/redoubtdb/redoubt/internal/server/roster"
 	"github.com/redoubtdb/redoubt/internal/server/timing"
+	"github.com/redoubtdb/redoubt/internal/server/vitals"
 	"github.com/redoubtdb/redoubt/internal/telemetry/audit"
 	"github.com/redoubtdb/redoubt/node"
 	"github.com/redoubtdb/redoubt/s3segments"
@@ -92,6 +94,7 @@ type supervisor struct {
 	writer    revisions.Writer
 	follower  *revisions.Follower
 	preflight revisions.Preflight
+	monitor   checkup.Monitor
 	upgrader  *rollout.Upgrader
 
 	status atomic.Pointer[roster.Status]
@@ -100,7 +103,7 @@ type supervisor struct {
 
 	checked  atomic.Pointer[etcdstate.LastCheck]
 	vetted   atomic.Bool // see vet
-	meter    meter
+	meter    vitals.Meter
 	moves    moveHistory
 	revision revisionState
 
@@ -144,7 +147,7 @@ func Run(ctx context.Context, cfg Config) (err error) {
 	}
 	defer s.bucket.Close()
 	s.witnesses = clockvote.Witnesses{
-		Clock: wallclock.New(nil, clockvote.StepPatience), State: s.state, Peers: s.peers, BucketClock: &s.meter.bucketClock,
+		Clock: wallclock.New(nil, clockvote.StepPatience), State: s.state, Peers: s.peers, BucketClock: &s.meter.BucketClock,
 		Bucket: clockvote.BucketWitness{Bucket: s.bucket, Dir: s.dir, Shared: state.Shared},
 	}
 	if s.clock, err = member.OpenClock(s.dir); err != nil {
@@ -187,7 +190,7 @@ func (s *supervisor) run(ctx context.Context) error {
 	background.Go(func() { s.repeat(ctx, timing.Tick/2, "cannot change etcd's members yet", c.memberChanger(s.survey)) })
 	background.Go(func() { s.repeat(ctx, 2*timing.Tick, "cannot reclaim space in etcd", c.spaceReclaimer()) })
 	background.Go(func() {
-		s.repeat(ctx, timing.Tick, "cannot write the heartbeat to the bucket", c.heartbeat(s.meter.noteHeartbeat))
+		s.repeat(ctx, timing.Tick, "cannot write the heartbeat to the bucket", c.heartbeat(s.meter.NoteHeartbeat))
 	})
 	background.Go(func() { s.repeat(ctx, 2*timing.Tick, "cannot record the age of etcd's data", s.exchangeClocks) })
 	background.Go(func() { s.repeat(ctx, recordsEvery, "cannot check the installation's record", s.keepRecords) })
@@ -197,7 +200,19 @@ func (s *supervisor) run(ctx context.Context) error {
 	background.Go(func() { s.reportSuspects(ctx) })
 	background.Go(func() { s.reviewSuspects(ctx) })
 	background.Go(func() { s.bucketRoute().watch(ctx) })
-	background.Go(func() { s.monitor(ctx) })
+	serving := func() bool { return s.status.Load().Serving != 0 }
+	guard := s.relayGuard()
+	background.Go(func() { guard.Run(ctx) })
+	background.Go(func() {
+		recovering := func() bool { return s.state().View.Recovering }
+		s.meter.Prober.Run(ctx, probe.Config{Etcd: s.etcd, Address: s.self.Address, Paused: recovering, Metrics: s.cfg.ProbeMetrics, ClosedPort: guard.ProbeAddr})
+	})
+	background.Go(func() { s.meter.WatchMachine(ctx, s.dir, s.recentHealth, serving) })
+	background.Go(func() { s.meter.WatchChildren(ctx, s.dir) })
+	background.Go(func() { s.meter.WatchLifecycle(ctx, s.bucket) })
+	background.Go(func() { s.meter.BucketClock.Follow(ctx, s.witnesses.Bucket) })
+	background.Go(func() { s.meter.WatchBucket(ctx, s.readBucket) })
+	background.Go(func() { s.monitor.Run(ctx) })
 	background.Go(func() { s.witnesses.Watch(ctx, s.log) })
 	background.Go(func() { s.finishRestart(ctx) })
 	background.Go(func() { s.follower.Run(ctx) })
@@ -259,7 +274,7 @@ func (s *supervisor) publish(status roster.Status, problem error) {
 		status.Problem = problem.Error()
 	}
 	status.Rollout, status.Settings = s.upgrader.Waiting(), s.describeRevision()
-	s.meter.readiness.note(status, time.Now())
+	s.meter.NoteStatus(status, time.Now())
 	if was := s.status.Swap(&status); was == nil || causeOf(was.Problem) != causeOf(status.Problem) {
 		s.log.Info("server status", "server", s.self.Name, "status", cmp.Or(status.Problem, "ready"))
 	}

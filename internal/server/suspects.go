@@ -33,7 +33,7 @@ func (s *supervisor) reportSuspects(ctx context.Context) {
 	for told := map[rolemove.Shard]time.Time{}; cadence.Sleep(ctx, timing.Tick/2) == nil; {
 		maps.DeleteFunc(told, func(_ rolemove.Shard, at time.Time) bool { return time.Since(at) >= complainEvery })
 		var suspects []rolemove.Shard
-		for cluster, numbers := range s.meter.prober.Suspects(suspectAfter) {
+		for cluster, numbers := range s.meter.Prober.Suspects(suspectAfter) {
 			for _, n := range numbers {
 				if shard := (rolemove.Shard{Cluster: cluster, Number: n}); told[shard].IsZero() {
 					suspects, told[shard] = append(suspects, shard), time.Now()

@@ -69,6 +69,7 @@ var plan = []rule{
 	{pkg: "internal/server/setup"},
 	{pkg: "internal/server/rollout"},
 	{pkg: "internal/server/revisions"},
+	{pkg: "internal/server/vitals"},
 	{pkg: "internal/control/keywrap"},
 	{pkg: "internal/jobs/region", tests: "TestSwitchoverFromEitherRegion|TestBothRegionsArePromoted"},
 	{pkg: "internal/jobs/region", kind: compute}, // under virtual time

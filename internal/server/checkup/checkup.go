@@ -1,4 +1,4 @@
-package server
+package checkup
 
 import (
 	"context"
@@ -14,9 +14,7 @@ import (
 	"github.com/redoubtdb/redoubt/internal/base/wallclock"
 	"github.com/redoubtdb/redoubt/internal/health"
 	"github.com/redoubtdb/redoubt/internal/health/probe"
-	"github.com/redoubtdb/redoubt/internal/server/clockvote"
 	"github.com/redoubtdb/redoubt/internal/server/etcdstate"
-	"github.com/redoubtdb/redoubt/internal/server/founding"
 	"github.com/redoubtdb/redoubt/internal/server/home"
 	"github.com/redoubtdb/redoubt/internal/server/peer"
 	"github.com/redoubtdb/redoubt/internal/server/roster"
@@ -24,39 +22,40 @@ import (
 	"github.com/redoubtdb/redoubt/node/observer"
 )
 
-// checkup gathers the facts of an installation's health. It needs neither etcd nor the API, and is not safe for
+// Checkup gathers the facts of an installation's health. It needs neither etcd nor the API, and is not safe for
 // concurrent use.
-type checkup struct {
-	etcd        *clientv3.Client
-	peers       peer.Client
+type Checkup struct {
+	Etcd  *clientv3.Client
+	Peers peer.Client
+
 	observers   map[string]*observer.Observer // by cluster; kept between checks
 	observerTTL time.Duration                 // of their registrations; 0: the default
 }
 
-// facts covers all machines, and all clusters unless only names one.
-func (c *checkup) facts(ctx context.Context, state home.State, only string) health.Facts {
+// Facts covers all machines, and all clusters unless only names one.
+func (c *Checkup) Facts(ctx context.Context, state home.State, only string) health.Facts {
 	s, quorum := c.survey(ctx, state.View)
-	f := health.Facts{Installation: describeMachines(ctx, c.etcd, c.peers, state.Self, s, quorum), Now: time.Now()}
+	f := health.Facts{Installation: DescribeMachines(ctx, c.Etcd, c.Peers, state.Self, s, quorum), Now: time.Now()}
 	used := map[string]*observer.Observer{}
 	if quorum && !s.Recovering {
-		if last := published(ctx, c.etcd); health.Current(last, f.Now) {
+		if last := published(ctx, c.Etcd); health.Current(last, f.Now) {
 			f.Follow(last)
 		}
-		f.Fleet = health.Gather(ctx, c.etcd, only, func(name string) *observer.Observer {
+		f.Fleet = health.Gather(ctx, c.Etcd, only, func(name string) *observer.Observer {
 			if used[name] = c.observers[name]; used[name] == nil {
-				used[name] = observer.New(etcdfence.Open(c.etcd, name, 0, etcdfence.Options{NodeTTL: c.observerTTL}))
+				used[name] = observer.New(etcdfence.Open(c.Etcd, name, 0, etcdfence.Options{NodeTTL: c.observerTTL}))
 			}
 			delete(c.observers, name)
 			return used[name]
 		})
 	}
-	c.release()
+	c.Release()
 	c.observers = used
 	return f
 }
 
-// release closes the observers.
-func (c *checkup) release() {
+// Release closes the observers.
+func (c *Checkup) Release() {
 	var all sync.WaitGroup
 	for _, o := range c.observers {
 		all.Go(func() { probe.Unregister(o) })
@@ -66,22 +65,22 @@ func (c *checkup) release() {
 }
 
 // survey asks a second time before it reports that etcd or a machine is silent. One failure may be an election.
-func (c *checkup) survey(ctx context.Context, saved roster.View) (s roster.Survey, quorum bool) {
+func (c *Checkup) survey(ctx context.Context, saved roster.View) (s roster.Survey, quorum bool) {
 	s = roster.Survey{View: saved, Statuses: map[string]roster.Status{}}
 	for range 2 {
 		if !quorum {
-			if v, err := etcdstate.ReadView(ctx, c.etcd); err == nil && v.Generation >= saved.Generation {
+			if v, err := etcdstate.ReadView(ctx, c.Etcd); err == nil && v.Generation >= saved.Generation {
 				s.View, quorum = v, true
 			}
 		}
-		more, _ := c.peers.Survey(ctx, roster.View{Machines: slices.DeleteFunc(slices.Clone(s.Machines), s.Up)})
+		more, _ := c.Peers.Survey(ctx, roster.View{Machines: slices.DeleteFunc(slices.Clone(s.Machines), s.Up)})
 		maps.Copy(s.Statuses, more.Statuses)
 	}
 	return s, quorum
 }
 
-// describeMachines adds the vitals of the machines that have answered a survey.
-func describeMachines(ctx context.Context, etcd clientv3.KV, peers peer.Client, self roster.Machine, s roster.Survey, quorum bool) *health.Installation {
+// DescribeMachines adds the vitals of the machines that have answered a survey.
+func DescribeMachines(ctx context.Context, etcd clientv3.KV, peers peer.Client, self roster.Machine, s roster.Survey, quorum bool) *health.Installation {
 	ctx, cancel := context.WithTimeout(ctx, timing.EtcdTimeout)
 	defer cancel()
 	in := &health.Installation{
@@ -136,42 +135,4 @@ func published(ctx context.Context, etcd *clientv3.Client) wire.Health {
 	defer cancel()
 	h, _, _ := health.Published(ctx, etcd)
 	return h
-}
-
-// HealthFacts checks all machines now, and all clusters unless only names one.
-func (in *Installation) HealthFacts(ctx context.Context, only string) health.Facts {
-	c := checkup{etcd: in.etcd, peers: in.peers}
-	defer c.release()
-	in.reload()
-	f := c.facts(ctx, in.State, only)
-	in.addBucketClock(ctx, f.Installation)
-	return f
-}
-
-// MachinesHealth returns the health of the machines of a Survey, without that of the clusters.
-func (in *Installation) MachinesHealth(ctx context.Context, s roster.Survey, quorum bool) wire.Health {
-	f := health.Facts{Installation: describeMachines(ctx, in.etcd, in.peers, in.State.Self, s, quorum), Now: time.Now()}
-	if quorum && !s.Recovering {
-		ctx, cancel := context.WithTimeout(ctx, timing.EtcdTimeout)
-		defer cancel()
-		f.Fleet = health.GatherHosts(ctx, in.etcd)
-	}
-	in.addBucketClock(ctx, f.Installation)
-	return health.Derive(f)
-}
-
-// addBucketClock reads the bucket's clock if servers run, but none can be asked for its own reading. That is how a
-// wrong clock shows on a sole server.
-func (in *Installation) addBucketClock(ctx context.Context, seen *health.Installation) {
-	if len(seen.Clocks()) == 0 || slices.ContainsFunc(seen.Machines, func(m health.Machine) bool { return m.Up }) {
-		return
-	}
-	bucket, err := founding.Open(ctx, in.Dir.StoreConfig(in.State.Shared))
-	if err != nil {
-		return
-	}
-	defer bucket.Close()
-	var c clockvote.BucketClock
-	c.Refresh(ctx, clockvote.BucketWitness{Bucket: bucket, Dir: in.Dir, Shared: in.State.Shared})
-	seen.BucketClock = c.Offset()
 }

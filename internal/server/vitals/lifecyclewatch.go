@@ -1,4 +1,4 @@
-package server
+package vitals
 
 import (
 	"context"
@@ -42,13 +42,13 @@ func (w *lifecycleWatch) observe(ctx context.Context, clusters []string, now tim
 	return harmful
 }
 
-// watchLifecycle follows the rules of all clusters until ctx ends.
-func (m *meter) watchLifecycle(ctx context.Context, bucket founding.Bucket) {
+// WatchLifecycle follows the rules of all clusters until ctx ends.
+func (m *Meter) WatchLifecycle(ctx context.Context, bucket founding.Bucket) {
 	w := lifecycleWatch{read: func(ctx context.Context, cluster string) ([]string, error) {
 		return bucket.Folder(cluster).HarmfulRules(ctx)
 	}}
 	for backoff.Sleep(ctx, timing.BucketEvery) == nil {
-		harmful := w.observe(ctx, slices.Collect(maps.Keys(m.prober.Report().Clusters)), time.Now())
+		harmful := w.observe(ctx, slices.Collect(maps.Keys(m.Prober.Report().Clusters)), time.Now())
 		m.mu.Lock()
 		m.last.HarmfulRules = harmful
 		m.mu.Unlock()

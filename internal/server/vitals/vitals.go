@@ -1,4 +1,4 @@
-package server
+package vitals
 
 import (
 	"context"
@@ -23,6 +23,7 @@ import (
 	"github.com/redoubtdb/redoubt/internal/server/peer"
 	"github.com/redoubtdb/redoubt/internal/server/process"
 	"github.com/redoubtdb/redoubt/internal/server/rolemove"
+	"github.com/redoubtdb/redoubt/internal/server/roster"
 	"github.com/redoubtdb/redoubt/internal/server/timing"
 	"github.com/redoubtdb/redoubt/internal/telemetry/certexpiry"
 	"github.com/redoubtdb/redoubt/internal/telemetry/insight"
@@ -31,9 +32,9 @@ import (
 // scanEvery is the pause between two searches for snapshot processes, while there are none.
 const scanEvery = 10 * time.Second
 
-// meter measures a machine in the background, so that a disk or bucket that hangs delays no answer.
-type meter struct {
-	prober    probe.Prober
+// Meter measures a machine in the background, so that a disk or bucket that hangs delays no answer.
+type Meter struct {
+	Prober    probe.Prober
 	readiness readinessMeter
 
 	mu       sync.Mutex
@@ -44,11 +45,11 @@ type meter struct {
 	refused  time.Time // since when heartbeats have failed
 	reading  time.Time // since when a read of the bucket has been in progress, or zero
 
-	bucketClock clockvote.BucketClock
+	BucketClock clockvote.BucketClock
 }
 
-// handle adds the routes of health checks. complete adds what is not measured here.
-func (m *meter) handle(server *peer.Server, dir home.Dir, complete func(*health.Vitals)) {
+// Handle adds the routes of health checks. complete adds what is not measured here.
+func (m *Meter) Handle(server *peer.Server, dir home.Dir, complete func(*health.Vitals)) {
 	peer.Vitals.Handle(server, func(context.Context, peer.None) (*health.Vitals, error) {
 		m.mu.Lock()
 		defer m.mu.Unlock()
@@ -56,8 +57,8 @@ func (m *meter) handle(server *peer.Server, dir home.Dir, complete func(*health.
 			return nil, nil
 		}
 		m.last.Age = time.Since(m.measured)
-		m.last.Time, m.last.BucketClock = time.Now(), m.bucketClock.Offset()
-		m.last.Probes, m.last.Readiness = m.prober.Report(), m.readiness.report(time.Now())
+		m.last.Time, m.last.BucketClock = time.Now(), m.BucketClock.Offset()
+		m.last.Probes, m.last.Readiness = m.Prober.Report(), m.readiness.report(time.Now())
 		complete(&m.last)
 		return new(m.last), nil
 	})
@@ -67,8 +68,8 @@ func (m *meter) handle(server *peer.Server, dir home.Dir, complete func(*health.
 	})
 }
 
-// watchMachine measures until ctx ends. serving reports whether the machine has a working etcd member.
-func (m *meter) watchMachine(ctx context.Context, dir home.Dir, memberHealth func(context.Context) (member.Health, error), serving func() bool) {
+// WatchMachine measures until ctx ends. serving reports whether the machine has a working etcd member.
+func (m *Meter) WatchMachine(ctx context.Context, dir home.Dir, memberHealth func(context.Context) (member.Health, error), serving func() bool) {
 	for ; ctx.Err() == nil; _ = cadence.Sleep(ctx, timing.MeasureEvery) {
 		var etcd member.Health
 		if serving() {
@@ -82,9 +83,9 @@ func (m *meter) watchMachine(ctx context.Context, dir home.Dir, memberHealth fun
 	}
 }
 
-// watchChildren follows the etcd member's disk and the snapshot processes until ctx ends. It makes no request to etcd,
+// WatchChildren follows the etcd member's disk and the snapshot processes until ctx ends. It makes no request to etcd,
 // which a slow disk would delay.
-func (m *meter) watchChildren(ctx context.Context, dir home.Dir) {
+func (m *Meter) WatchChildren(ctx context.Context, dir home.Dir) {
 	var disk syncMeter
 	var tail syncTail
 	var running []health.SnapshotProcess
@@ -111,22 +112,25 @@ func (m *meter) watchChildren(ctx context.Context, dir home.Dir) {
 	}
 }
 
-// fitness returns the measurements that automatic moves depend on.
-func (m *meter) fitness() rolemove.Report {
+// Fitness returns the measurements that automatic moves depend on.
+func (m *Meter) Fitness() rolemove.Report {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return rolemove.Report{EtcdHasLeader: m.last.EtcdHasLeader, Syncs: m.last.Syncs, SyncsAge: time.Since(m.synced)}
 }
 
-// diskWasSlow returns roster.Status.DiskWasSlow.
-func (m *meter) diskWasSlow() bool {
+// DiskWasSlow returns roster.Status.DiskWasSlow.
+func (m *Meter) DiskWasSlow() bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return time.Since(m.slow) < rolemove.Memory
 }
 
-// noteHeartbeat takes the result of writing a heartbeat.
-func (m *meter) noteHeartbeat(err error) {
+// NoteStatus takes the result of a check.
+func (m *Meter) NoteStatus(status roster.Status, now time.Time) { m.readiness.note(status, now) }
+
+// NoteHeartbeat takes the result of writing a heartbeat.
+func (m *Meter) NoteHeartbeat(err error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if err == nil {
@@ -139,8 +143,8 @@ func (m *meter) noteHeartbeat(err error) {
 	m.last.HeartbeatError, m.last.HeartbeatFailingFor = err.Error(), time.Since(m.refused)
 }
 
-// watchBucket calls read until ctx ends.
-func (m *meter) watchBucket(ctx context.Context, read func(context.Context) error) {
+// WatchBucket calls read until ctx ends.
+func (m *Meter) WatchBucket(ctx context.Context, read func(context.Context) error) {
 	for ctx.Err() == nil {
 		pause, problem := timing.BucketEvery, ""
 		m.mu.Lock()
@@ -158,9 +162,10 @@ func (m *meter) watchBucket(ctx context.Context, read func(context.Context) erro
 	}
 }
 
-// bucketInDoubt reports whether this machine's access to the bucket is worth a comparison with the others'.
-func (m *meter) bucketInDoubt() bool {
-	for _, c := range m.prober.Report().Clusters {
+// BucketInDoubt reports whether this machine's access to the bucket is worth a comparison with the others'.
+// A read counts as hung after patience.
+func (m *Meter) BucketInDoubt(patience time.Duration) bool {
+	for _, c := range m.Prober.Report().Clusters {
 		for _, r := range c.Primaries {
 			if r.Outcome == insight.LogFull { // a busy shard gets there before the next read
 				return true
@@ -169,7 +174,7 @@ func (m *meter) bucketInDoubt() bool {
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return m.last.BucketError != "" || !m.reading.IsZero() && time.Since(m.reading) > trialTime
+	return m.last.BucketError != "" || !m.reading.IsZero() && time.Since(m.reading) > patience
 }
 
 // measureDisks returns each file system of a server's directory once.

@@ -1,0 +1,76 @@
+package checkup
+
+import (
+	"context"
+	"log/slog"
+	"time"
+
+	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/redoubtdb/redoubt/control/wire"
+	"github.com/redoubtdb/redoubt/internal/base/backoff"
+	"github.com/redoubtdb/redoubt/internal/health"
+	"github.com/redoubtdb/redoubt/internal/server/clockvote"
+	"github.com/redoubtdb/redoubt/internal/server/etcdstate"
+	"github.com/redoubtdb/redoubt/internal/server/home"
+	"github.com/redoubtdb/redoubt/internal/server/member"
+	"github.com/redoubtdb/redoubt/internal/server/peer"
+	"github.com/redoubtdb/redoubt/internal/server/roster"
+	"github.com/redoubtdb/redoubt/internal/server/timing"
+)
+
+// healthEvery is the pause between two checks of the installation.
+const healthEvery = 5 * time.Second
+
+// Monitor keeps a server informed of the installation's health.
+type Monitor struct {
+	Etcd        *clientv3.Client
+	Local       member.Local
+	Peers       peer.Client
+	BucketClock *clockvote.BucketClock
+	State       func() home.State
+	Status      func() *roster.Status
+	Checked     func() *etcdstate.LastCheck
+	Report      func(wire.Health)
+	Log         *slog.Logger
+}
+
+// Run reports the installation's health, until ctx ends. etcd's leader checks and publishes it. Another server does
+// so only if it finds no recent result, as in a minority or under an older leader.
+func (m Monitor) Run(ctx context.Context) {
+	serving := func() bool { return m.Status().Serving != 0 }
+	c := Checkup{Etcd: m.Etcd, Peers: m.Peers, observerTTL: time.Minute}
+	defer c.Release()
+	var last wire.Health
+	for backoff.Sleep(ctx, healthEvery) == nil {
+		var h wire.Health
+		if m.Status().Quorum && (!serving() || m.Checked().Follows() || !etcdstate.Leads(ctx, m.Local)) {
+			h = published(ctx, m.Etcd)
+		}
+		if health.Age(h, time.Now()) < health.MaxAge/2 {
+			c.Release()
+		} else {
+			h = m.checkHealth(ctx, &c, last)
+		}
+		if last = h; ctx.Err() == nil {
+			m.Report(h)
+		}
+	}
+}
+
+func (m Monitor) checkHealth(ctx context.Context, c *Checkup, last wire.Health) wire.Health {
+	facts := c.Facts(ctx, m.State(), "")
+	facts.Installation.BucketClock = m.BucketClock.Offset()
+	if facts.Previous == nil {
+		facts.Follow(last)
+	}
+	h := health.Derive(facts)
+	if facts.Fleet != nil && m.Status().Quorum {
+		ctx, cancel := context.WithTimeout(ctx, timing.EtcdTimeout)
+		defer cancel()
+		if err := health.Publish(ctx, m.Etcd, h); err != nil {
+			m.Log.Debug("cannot publish the installation's health", "err", err) // readers report that it is old
+		}
+	}
+	return h
+}
