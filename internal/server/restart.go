@@ -6,7 +6,6 @@ import (
 
 	"github.com/redoubtdb/redoubt/internal/base/backoff"
 	"github.com/redoubtdb/redoubt/internal/server/etcdstate"
-	"github.com/redoubtdb/redoubt/internal/server/peer"
 	"github.com/redoubtdb/redoubt/internal/server/roster"
 	"github.com/redoubtdb/redoubt/internal/server/timing"
 )
@@ -26,18 +25,6 @@ func (s *supervisor) announceJoin(ctx context.Context, m roster.Machine) {
 	if _, listed := s.state().View.ByID(m.ID); !listed {
 		etcdstate.AnnounceTransition(ctx, s.etcd, m, roster.Joining)
 	}
-}
-
-// requestRestart announces the restart too, because a server that is being upgraded may be too old to do so.
-func (in *Installation) requestRestart(ctx context.Context, m roster.Machine, status roster.Status) error {
-	if status.Problem == "" {
-		etcdstate.AnnounceTransition(ctx, in.etcd, m, roster.Restarting)
-	}
-	_, err := peer.Restart.Call(ctx, in.peers, m, peer.None{})
-	if err != nil {
-		etcdstate.WithdrawTransition(ctx, in.etcd, m)
-	}
-	return err
 }
 
 // finishRestart withdraws any announcement once the machine is ready, so that its next failure shows at once.

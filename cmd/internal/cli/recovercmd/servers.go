@@ -10,22 +10,22 @@ import (
 
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/output"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/target"
-	"github.com/redoubtdb/redoubt/internal/server"
 	"github.com/redoubtdb/redoubt/internal/server/etcdstate"
 	"github.com/redoubtdb/redoubt/internal/server/home"
+	"github.com/redoubtdb/redoubt/internal/server/operator"
 )
 
 // servers are the machines of `redoubt server`, whose etcd a recovery replaces. The zero value stands for an etcd that
 // the operator runs.
 type servers struct {
-	in   *server.Installation
+	in   *operator.Installation
 	loss etcdstate.Loss
 }
 
 func findServers(cmd *cobra.Command, t *target.Target) (s servers, err error) {
 	if ctx := cmd.Context(); t.OnServer {
 		defer output.NewStep(cmd.ErrOrStderr(), "asking etcd and the other servers").Done()
-		if s.in, err = server.Open(ctx, home.Find()); err == nil {
+		if s.in, err = operator.Open(ctx, home.Find()); err == nil {
 			s.loss = s.in.EtcdLoss(ctx)
 		}
 	}

@@ -6,7 +6,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/usage"
-	"github.com/redoubtdb/redoubt/internal/server"
+	"github.com/redoubtdb/redoubt/internal/server/operator"
 )
 
 func newDrain() *cobra.Command {
@@ -18,7 +18,7 @@ member, control plane and relay keep running. The command does not wait for the 
 		Example: "  redoubt server drain db-3 --dry-run\n  redoubt server drain db-3",
 	}
 	p := addDryRun(cmd)
-	return onInstallation(cmd, func(ctx context.Context, in *server.Installation, args []string) error {
+	return onInstallation(cmd, func(ctx context.Context, in *operator.Installation, args []string) error {
 		return p.conclude(in.Drain(ctx, args[0], p.Preview), "Server "+args[0]+" is draining. `redoubt server ls` shows how many nodes it still has.")
 	})
 }
@@ -30,7 +30,7 @@ func newUndrain() *cobra.Command {
 zones.`,
 		Example: "  redoubt server undrain db-3",
 	}
-	return onInstallation(cmd, func(ctx context.Context, in *server.Installation, args []string) error {
+	return onInstallation(cmd, func(ctx context.Context, in *operator.Installation, args []string) error {
 		return conclude(cmd, in.Undrain(ctx, args[0]), "Server "+args[0]+" can get nodes again.")
 	})
 }

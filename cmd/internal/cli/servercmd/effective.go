@@ -17,6 +17,7 @@ import (
 	"github.com/redoubtdb/redoubt/internal/etcd/etcdembed"
 	"github.com/redoubtdb/redoubt/internal/server"
 	"github.com/redoubtdb/redoubt/internal/server/home"
+	"github.com/redoubtdb/redoubt/internal/server/operator"
 	"github.com/redoubtdb/redoubt/internal/server/roster"
 	"github.com/redoubtdb/redoubt/internal/server/setup"
 )
@@ -26,7 +27,7 @@ func Settings(cmd *cobra.Command) (wire.Settings, error) {
 	if !home.Find().IsServer() {
 		return wire.Settings{}, usage.Errorf(cmd, "name a cluster, or run this command on a server")
 	}
-	in, err := server.Open(cmd.Context(), home.Find())
+	in, err := operator.Open(cmd.Context(), home.Find())
 	if err != nil {
 		return wire.Settings{}, usage.Errorf(nil, "%w", err)
 	}

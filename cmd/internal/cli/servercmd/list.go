@@ -17,7 +17,7 @@ import (
 	"github.com/redoubtdb/redoubt/control/fleet"
 	"github.com/redoubtdb/redoubt/control/wire"
 	"github.com/redoubtdb/redoubt/internal/base/bytesize"
-	"github.com/redoubtdb/redoubt/internal/server"
+	"github.com/redoubtdb/redoubt/internal/server/operator"
 	"github.com/redoubtdb/redoubt/internal/server/roster"
 )
 
@@ -83,7 +83,7 @@ func list(s roster.Survey, quorum bool) (l listing) {
 	}
 	l.MovesOff = s.MovesAreOff()
 	if !quorum {
-		l.Summary = "No quorum: " + server.NoQuorumAdvice + "."
+		l.Summary = "No quorum: " + operator.NoQuorumAdvice + "."
 		return l
 	}
 	if l.Redundant, l.Summary = s.Redundancy(); s.Recovering {
@@ -156,7 +156,7 @@ member. FREE is the memory left for new nodes. The command also works while etcd
 		Example: "  redoubt server ls\n  redoubt server ls --json | jq .redundant",
 	}
 	asJSON := output.AddJSONFlag(cmd)
-	return onInstallation(cmd, func(ctx context.Context, in *server.Installation, _ []string) error {
+	return onInstallation(cmd, func(ctx context.Context, in *operator.Installation, _ []string) error {
 		survey, quorum := in.Survey(ctx)
 		l, h := list(survey, quorum), in.MachinesHealth(ctx, survey, quorum)
 		var all fleet.Overview

@@ -13,8 +13,8 @@ import (
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/exit"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/output"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/usage"
-	"github.com/redoubtdb/redoubt/internal/server"
 	"github.com/redoubtdb/redoubt/internal/server/home"
+	"github.com/redoubtdb/redoubt/internal/server/operator"
 	"github.com/redoubtdb/redoubt/internal/server/roster"
 	"github.com/redoubtdb/redoubt/internal/server/setup"
 )
@@ -26,7 +26,7 @@ func progress(cmd *cobra.Command) func(string) {
 }
 
 // onInstallation completes a subcommand that works through the local server.
-func onInstallation(cmd *cobra.Command, run func(context.Context, *server.Installation, []string) error) *cobra.Command {
+func onInstallation(cmd *cobra.Command, run func(context.Context, *operator.Installation, []string) error) *cobra.Command {
 	find := addDir(cmd)
 	cmd.Long += "\n\nRun it on any server, as root or as the owner of the server's directory.\n\n" + exit.Help
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
@@ -34,7 +34,7 @@ func onInstallation(cmd *cobra.Command, run func(context.Context, *server.Instal
 		if err != nil {
 			return err
 		}
-		in, err := server.Open(cmd.Context(), dir)
+		in, err := operator.Open(cmd.Context(), dir)
 		if err != nil {
 			return usage.Errorf(nil, "%w", err)
 		}
@@ -52,14 +52,14 @@ func optionalName(cmd *cobra.Command, args []string) error {
 	return usage.OneArg("name")(cmd, args)
 }
 
-func nameOrSelf(in *server.Installation, args []string) string {
+func nameOrSelf(in *operator.Installation, args []string) string {
 	if len(args) == 0 {
 		return in.State.Self.Name
 	}
 	return args[0]
 }
 
-func joinCommand(ctx context.Context, in *server.Installation, ttl time.Duration) (string, error) {
+func joinCommand(ctx context.Context, in *operator.Installation, ttl time.Duration) (string, error) {
 	t, err := in.CreateToken(ctx, ttl)
 	address := in.State.Self.ServerAddr()
 	if in.State.Self.EtcdPort == setup.DefaultEtcdPort {
@@ -78,7 +78,7 @@ that joins receives the master key.`,
 	}
 	cmd.AddCommand(newTokenList(), newTokenRevoke())
 	ttl := cmd.Flags().Duration("ttl", roster.DefaultTokenTTL, "how long the token is valid")
-	return onInstallation(cmd, func(ctx context.Context, in *server.Installation, _ []string) error {
+	return onInstallation(cmd, func(ctx context.Context, in *operator.Installation, _ []string) error {
 		if *ttl <= 0 || *ttl > maxTokenTTL {
 			return usage.Errorf(cmd, "--ttl must be positive and at most a year, not %v", *ttl)
 		}
@@ -148,7 +148,7 @@ room. After that wait, the removal finishes even if you interrupt it.`,
 	}
 	p := addDryRun(cmd)
 	force := cmd.Flags().Bool("force", false, "also stop a shard's last running node, which makes the shard unavailable")
-	return onInstallation(cmd, func(ctx context.Context, in *server.Installation, args []string) error {
+	return onInstallation(cmd, func(ctx context.Context, in *operator.Installation, args []string) error {
 		result := removalResult(in.State.View, args[0])
 		return p.conclude(in.Remove(ctx, args[0], *force, p.Preview), result)
 	})
@@ -170,7 +170,7 @@ every cluster gets a rolling upgrade.`,
 		Example: "  redoubt server restart\n  redoubt server restart db-2",
 	}
 	dryRun := cmd.Flags().Bool("dry-run", false, "only check the quorum, the installed program and the configuration files")
-	return onInstallation(cmd, func(ctx context.Context, in *server.Installation, args []string) error {
+	return onInstallation(cmd, func(ctx context.Context, in *operator.Installation, args []string) error {
 		name := nameOrSelf(in, args)
 		if *dryRun {
 			return conclude(cmd, in.CheckRestart(ctx, name), "Server "+name+" can restart. Dry run: nothing was changed.")
@@ -191,7 +191,7 @@ restart. Servers do that by themselves 30 days before the certificates expire, a
 they start after a long stop.`,
 		Example: "  redoubt server renew",
 	}
-	return onInstallation(cmd, func(ctx context.Context, in *server.Installation, args []string) error {
+	return onInstallation(cmd, func(ctx context.Context, in *operator.Installation, args []string) error {
 		name := nameOrSelf(in, args)
 		expiry, err := in.Renew(ctx, name)
 		if err == nil {
@@ -211,7 +211,7 @@ With a mirror store it has this server's address, because the other region may s
 name.`,
 		Example: "  redoubt server env\n  eval \"$(redoubt server env)\" && terraform apply",
 	}
-	return onInstallation(cmd, func(_ context.Context, in *server.Installation, _ []string) error {
+	return onInstallation(cmd, func(_ context.Context, in *operator.Installation, _ []string) error {
 		secret, err := in.Dir.APIToken()
 		if err == nil {
 			_, err = fmt.Fprintf(cmd.OutOrStdout(), "export REDOUBT_API=%s\nexport REDOUBT_API_CA=%s\nexport REDOUBT_TOKEN=%s\n",

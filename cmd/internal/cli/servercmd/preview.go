@@ -5,12 +5,12 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/redoubtdb/redoubt/internal/server"
+	"github.com/redoubtdb/redoubt/internal/server/operator"
 )
 
 // preview prints the effects of a change: as the result of a dry run, and otherwise on stderr.
 type preview struct {
-	server.Preview
+	operator.Preview
 	cmd *cobra.Command
 }
 

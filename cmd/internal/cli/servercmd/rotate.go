@@ -15,8 +15,8 @@ import (
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/usage"
 	"github.com/redoubtdb/redoubt/internal/base/atomicfile"
 	"github.com/redoubtdb/redoubt/internal/crypto/masterkey"
-	"github.com/redoubtdb/redoubt/internal/server"
 	"github.com/redoubtdb/redoubt/internal/server/home"
+	"github.com/redoubtdb/redoubt/internal/server/operator"
 )
 
 func newRotate() *cobra.Command {
@@ -41,7 +41,7 @@ cluster's own CA, which "redoubt cluster rotate-ca" rotates.`,
 		Example: "  redoubt server rotate ca\n  redoubt server rotate ca --confirm",
 	}
 	confirm := cmd.Flags().Bool("confirm", false, "use the new CAs, because the API's clients have the new ca.pem")
-	return onInstallation(cmd, func(ctx context.Context, in *server.Installation, _ []string) error {
+	return onInstallation(cmd, func(ctx context.Context, in *operator.Installation, _ []string) error {
 		if !*confirm {
 			return conclude(cmd, in.TrustNewCAs(ctx), "All servers trust the new CAs. Give this file to Terraform and other clients of the API:\n\n  "+
 				in.Dir.Path(home.CA)+"\n\nThen run: redoubt server rotate ca --confirm\nThat cannot be undone, and locks out clients without this file.")
@@ -63,7 +63,7 @@ if one was compromised. A revocation cannot be undone.`,
 		Example: "  redoubt server rotate tokens",
 	}
 	all := cmd.Flags().Bool("all", false, "also revoke every other API token")
-	return onInstallation(cmd, func(ctx context.Context, in *server.Installation, _ []string) error {
+	return onInstallation(cmd, func(ctx context.Context, in *operator.Installation, _ []string) error {
 		kept, err := in.RotateTokens(ctx, *all)
 		return conclude(cmd, err, fmt.Sprintf("The join tokens and the servers' API tokens are revoked. Other API tokens in `redoubt token ls`: %d.", kept))
 	})
@@ -88,7 +88,7 @@ Stored objects are not rewritten, so a former key still opens what was written w
 	from := set.String("from", "", "file with the new key, instead of a random one")
 	confirm := set.String("confirm", "", "your saved copy of the new key, which is then used")
 	alone := set.Bool("skip-other-regions", false, "with --confirm: do not check that the other region of each pair has the key")
-	return onInstallation(cmd, func(ctx context.Context, in *server.Installation, _ []string) error {
+	return onInstallation(cmd, func(ctx context.Context, in *operator.Installation, _ []string) error {
 		path := cmp.Or(*out, *from, *confirm)
 		if path == "" || path != *out+*from+*confirm || *alone && *confirm == "" {
 			return usage.Errorf(cmd, "give one of --out, --from and --confirm; --skip-other-regions goes with --confirm")
@@ -111,7 +111,7 @@ Stored objects are not rewritten, so a former key still opens what was written w
 }
 
 // stageKey creates the file at path if given is empty.
-func stageKey(cmd *cobra.Command, in *server.Installation, path string, given masterkey.File) error {
+func stageKey(cmd *cobra.Command, in *operator.Installation, path string, given masterkey.File) error {
 	next := "Save " + path + " off these servers. The next step cannot be undone. Run it with the saved copy:\n\n  redoubt server rotate master-key --confirm " + output.ShellQuote(path)
 	id, err := in.StageMasterKey(cmd.Context(), given, func(complete masterkey.File) error {
 		if given.Keys() == nil {

@@ -27,6 +27,7 @@ import (
 	"github.com/redoubtdb/redoubt/internal/server"
 	"github.com/redoubtdb/redoubt/internal/server/home"
 	"github.com/redoubtdb/redoubt/internal/server/member"
+	"github.com/redoubtdb/redoubt/internal/server/operator"
 	"github.com/redoubtdb/redoubt/internal/server/roster"
 	"github.com/redoubtdb/redoubt/internal/server/service"
 	"github.com/redoubtdb/redoubt/internal/server/setup"
@@ -189,7 +190,7 @@ func (o *options) supervise(cmd *cobra.Command, dir home.Dir, program string, en
 
 // welcome waits until the server is ready. On the first machine, it also prints the next steps.
 func (o *options) welcome(ctx context.Context, cmd *cobra.Command, dir home.Dir, progress func(string), first bool) error {
-	in, err := server.Open(ctx, dir)
+	in, err := operator.Open(ctx, dir)
 	if err != nil {
 		return err
 	}

@@ -14,8 +14,8 @@ import (
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/flags"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/usage"
 	"github.com/redoubtdb/redoubt/internal/base/textfile"
-	"github.com/redoubtdb/redoubt/internal/server"
 	"github.com/redoubtdb/redoubt/internal/server/home"
+	"github.com/redoubtdb/redoubt/internal/server/operator"
 	"github.com/redoubtdb/redoubt/internal/server/roster"
 )
 
@@ -49,7 +49,7 @@ break etcd's quorum, or that lack room, are deferred until "redoubt server apply
 	moves := set.String(home.MovesSetting, "", "on or off: whether roles move to better servers automatically (initially on)")
 	flags.AddSettings(set, o.conn.Fields(), "store-endpoint", "store-path-style", "store-ca", "store-encryption", "store-kms-key", "region")
 	addOptionFlags(cmd)
-	return onInstallation(cmd, func(ctx context.Context, in *server.Installation, _ []string) error {
+	return onInstallation(cmd, func(ctx context.Context, in *operator.Installation, _ []string) error {
 		if !set.Changed("store-encryption") {
 			o.conn.Encryption = in.State.Shared.StoreEncryption
 		}
@@ -76,7 +76,7 @@ break etcd's quorum, or that lack room, are deferred until "redoubt server apply
 		if len(settings) == 0 && key == nil && len(*drop) == 0 {
 			return usage.Errorf(cmd, "give at least one setting")
 		}
-		outcome, err := in.Set(ctx, server.Change{Settings: settings, AccessKey: key, DropAddresses: *drop}, p.Preview)
+		outcome, err := in.Set(ctx, operator.Change{Settings: settings, AccessKey: key, DropAddresses: *drop}, p.Preview)
 		return p.conclude(err, applied(outcome))
 	})
 }
@@ -106,13 +106,13 @@ func newApply() *cobra.Command {
 "redoubt server ls" asks for it after a change that was deferred, interrupted or missed.`,
 		Example: "  redoubt server apply",
 	}
-	return onInstallation(cmd, func(ctx context.Context, in *server.Installation, _ []string) error {
+	return onInstallation(cmd, func(ctx context.Context, in *operator.Installation, _ []string) error {
 		outcome, err := in.Apply(ctx)
 		return conclude(cmd, err, applied(outcome))
 	})
 }
 
-func applied(o server.Outcome) string {
+func applied(o operator.Outcome) string {
 	if len(o.Deferred) > 0 {
 		return "The change is stored, but processes use the former values until they restart.\n" + strings.Join(o.Deferred, "\n")
 	}

@@ -9,7 +9,7 @@ import (
 
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/output"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/usage"
-	"github.com/redoubtdb/redoubt/internal/server"
+	"github.com/redoubtdb/redoubt/internal/server/operator"
 	"github.com/redoubtdb/redoubt/internal/server/roster"
 )
 
@@ -21,7 +21,7 @@ created a token, and which machines have joined with it.`,
 		Example: "  redoubt server token ls",
 	}
 	asJSON := output.AddJSONFlag(cmd)
-	return onInstallation(cmd, func(ctx context.Context, in *server.Installation, _ []string) error {
+	return onInstallation(cmd, func(ctx context.Context, in *operator.Installation, _ []string) error {
 		all, err := in.Tokens(ctx)
 		if err != nil {
 			return err
@@ -45,7 +45,7 @@ This cannot be undone, but "redoubt server token" creates another.`,
 		Example: "  redoubt server token revoke 3f9a61c07be2\n  redoubt server token revoke --all",
 	}
 	all := cmd.Flags().Bool("all", false, "revoke every join token")
-	return onInstallation(cmd, func(ctx context.Context, in *server.Installation, _ []string) error {
+	return onInstallation(cmd, func(ctx context.Context, in *operator.Installation, _ []string) error {
 		id := cmd.Flags().Arg(0)
 		if *all != (id == "") {
 			return usage.Errorf(cmd, "give either a token's ID or --all")

@@ -11,15 +11,15 @@ import (
 	"github.com/redoubtdb/redoubt/internal/health/doctor"
 	"github.com/redoubtdb/redoubt/internal/history/clusterlog"
 	"github.com/redoubtdb/redoubt/internal/jobs/admin"
-	"github.com/redoubtdb/redoubt/internal/server"
 	"github.com/redoubtdb/redoubt/internal/server/home"
+	"github.com/redoubtdb/redoubt/internal/server/operator"
 	"github.com/redoubtdb/redoubt/internal/telemetry/condition"
 )
 
 // examineInstallation reports the conditions of this server's installation, and adds doctor's probes. It covers all
 // clusters, unless the session names one.
 func (o *doctorOptions) examineInstallation(ctx context.Context, s *target.Session, subject doctor.Target) (doctor.Report, error) {
-	in, err := server.Open(ctx, home.Find())
+	in, err := operator.Open(ctx, home.Find())
 	if err != nil {
 		return nil, err
 	}

@@ -12,13 +12,13 @@ import (
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/output"
 	"github.com/redoubtdb/redoubt/control/wire"
 	"github.com/redoubtdb/redoubt/internal/health"
-	"github.com/redoubtdb/redoubt/internal/server"
 	"github.com/redoubtdb/redoubt/internal/server/home"
+	"github.com/redoubtdb/redoubt/internal/server/operator"
 )
 
 // serverHealth checks this server's installation: its machines, and all clusters unless only names one.
 func serverHealth(ctx context.Context, only string) (*wire.Health, error) {
-	in, err := server.Open(ctx, home.Find())
+	in, err := operator.Open(ctx, home.Find())
 	if err != nil {
 		return nil, err
 	}

@@ -1,4 +1,4 @@
-package server
+package operator
 
 import (
 	"cmp"
@@ -267,4 +267,16 @@ func (in *Installation) awaitAll(ctx context.Context) error {
 		}
 		return nil
 	})
+}
+
+// requestRestart announces the restart too, because a server that is being upgraded may be too old to do so.
+func (in *Installation) requestRestart(ctx context.Context, m roster.Machine, status roster.Status) error {
+	if status.Problem == "" {
+		etcdstate.AnnounceTransition(ctx, in.etcd, m, roster.Restarting)
+	}
+	_, err := peer.Restart.Call(ctx, in.peers, m, peer.None{})
+	if err != nil {
+		etcdstate.WithdrawTransition(ctx, in.etcd, m)
+	}
+	return err
 }
