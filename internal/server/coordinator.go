@@ -13,12 +13,12 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/redoubtdb/redoubt/control/fleet"
-	"github.com/redoubtdb/redoubt/control/store"
 	"github.com/redoubtdb/redoubt/control/wire"
 	"github.com/redoubtdb/redoubt/internal/server/etcdstate"
 	"github.com/redoubtdb/redoubt/internal/server/founding"
 	"github.com/redoubtdb/redoubt/internal/server/login"
 	"github.com/redoubtdb/redoubt/internal/server/member"
+	"github.com/redoubtdb/redoubt/internal/server/mover"
 	"github.com/redoubtdb/redoubt/internal/server/peer"
 	"github.com/redoubtdb/redoubt/internal/server/rolemove"
 	"github.com/redoubtdb/redoubt/internal/server/roster"
@@ -34,7 +34,7 @@ type coordinator struct {
 	local  member.Local
 	peers  peer.Client
 	hints  *founding.HintCache
-	events *store.Events
+	events mover.Events
 	log    *slog.Logger
 	newer  *atomic.Pointer[roster.View] // see supervisor
 
@@ -111,7 +111,7 @@ func (c coordinator) changeMembers(ctx context.Context) error {
 	}
 	c.log.Info("changed the membership", "action", step.Action, "server", step.Machine.Name)
 	if old := step.Machine; step.Action == roster.RemoveMember && s.Role(old) == roster.Voter && s.Healthy(old) {
-		c.announce(ctx, old, wire.Normal, "VoteMoved", describeVoteMove(s.View, old))
+		c.events.Announce(ctx, old, wire.Normal, "VoteMoved", describeVoteMove(s.View, old))
 	}
 	return nil
 }

@@ -11,7 +11,6 @@ import (
 	"github.com/redoubtdb/redoubt/internal/server/etcdstate"
 	"github.com/redoubtdb/redoubt/internal/server/member"
 	"github.com/redoubtdb/redoubt/internal/server/peer"
-	"github.com/redoubtdb/redoubt/internal/server/rolemove"
 	"github.com/redoubtdb/redoubt/internal/server/roster"
 	"github.com/redoubtdb/redoubt/internal/server/setup"
 	"github.com/redoubtdb/redoubt/internal/server/timing"
@@ -33,11 +32,8 @@ func (s *supervisor) listen() (stop func(), err error) {
 		status.DiskWasSlow = s.meter.DiskWasSlow()
 		return status, nil
 	})
-	s.meter.Handle(server, s.dir, s.describeMoves)
-	peer.Fitness.Handle(server, func(context.Context, peer.None) (rolemove.Report, error) { return s.fitness(), nil })
-	peer.Suspect.Handle(server, s.hearComplaint)
-	peer.Reach.Handle(server, answerReach)
-	peer.Trial.Handle(server, s.answerTrial)
+	s.meter.Handle(server, s.dir, s.mover.DescribeMoves)
+	s.mover.Handle(server)
 	peer.OldDisks.Handle(server, func(ctx context.Context, _ peer.None) ([]rescue.Disk, error) { return member.ReadOldDisks(ctx, s.dir) })
 	peer.Preflight.Handle(server, s.preflight.Answer)
 	peer.Restart.Handle(server, func(ctx context.Context, _ peer.None) (peer.None, error) {

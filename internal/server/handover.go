@@ -19,6 +19,7 @@ import (
 	"github.com/redoubtdb/redoubt/internal/jobs/admin"
 	"github.com/redoubtdb/redoubt/internal/server/etcdstate"
 	"github.com/redoubtdb/redoubt/internal/server/home"
+	"github.com/redoubtdb/redoubt/internal/server/mover"
 	"github.com/redoubtdb/redoubt/internal/server/process"
 	"github.com/redoubtdb/redoubt/internal/server/roster"
 	"github.com/redoubtdb/redoubt/internal/server/timing"
@@ -53,7 +54,7 @@ func handOver(ctx context.Context, etcd *clientv3.Client, dir home.Dir, host str
 			if err == nil && state.Leader != nil && state.Leader.NodeID == n.Node {
 				if peers, unknown := shard.Fence.Peers(ctx); !stopping && (unknown != nil || awaitsRepair(peers)) {
 					err = cmp.Or(unknown, errors.New("it stays the primary, because its shard awaits a repair"))
-				} else if to, refusal := shard.ReachableSuccessor(ctx, "", Unreachable(dir)); refusal != nil && !stopping {
+				} else if to, refusal := shard.ReachableSuccessor(ctx, "", mover.Unreachable(dir)); refusal != nil && !stopping {
 					err = refusal
 				} else if _, err = shard.Failover(ctx, to); err == nil {
 					log.Info("handed over a primary", "node", n.Node)

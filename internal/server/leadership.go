@@ -10,6 +10,7 @@ import (
 	"github.com/redoubtdb/redoubt/control/wire"
 	"github.com/redoubtdb/redoubt/internal/cadence"
 	"github.com/redoubtdb/redoubt/internal/server/etcdstate"
+	"github.com/redoubtdb/redoubt/internal/server/mover"
 	"github.com/redoubtdb/redoubt/internal/server/rolemove"
 	"github.com/redoubtdb/redoubt/internal/server/roster"
 	"github.com/redoubtdb/redoubt/internal/server/timing"
@@ -37,7 +38,7 @@ func (c coordinator) isLeader(ctx context.Context) bool {
 // leadershipFacts compares this machine with the other voters that are eligible.
 func (c coordinator) leadershipFacts(ctx context.Context, v roster.View, eligible func(roster.Machine) bool) rolemove.Facts {
 	others := slices.DeleteFunc(v.With(roster.Voter), func(m roster.Machine) bool { return m.ID == c.self.ID || !eligible(m) })
-	return rolemove.Facts{Role: rolemove.EtcdLeader, Compare: rolemove.SlowerDisk, Others: askFitness(ctx, c.peers, others), Holder: c.fitness()}
+	return rolemove.Facts{Role: rolemove.EtcdLeader, Compare: rolemove.SlowerDisk, Others: mover.AskFitness(ctx, c.peers, others), Holder: c.fitness()}
 }
 
 func (c coordinator) moveLeader(ctx context.Context, v roster.View, to string, timeout time.Duration) error {
@@ -52,7 +53,7 @@ func (c coordinator) moveLeader(ctx context.Context, v roster.View, to string, t
 // watchLeadership hands etcd's leadership over whenever this machine is unfit for it, until ctx ends. Only the leader
 // can do that, and one that hangs altogether loses an election instead. A slow leader makes requests time out, so
 // this uses the saved view, and does not wait for a quorum or take the roster's lock.
-func (c coordinator) watchLeadership(ctx context.Context, saved func() roster.View, history *moveHistory) {
+func (c coordinator) watchLeadership(ctx context.Context, saved func() roster.View, history *mover.History) {
 	for cadence.Sleep(ctx, timing.Tick/2) == nil {
 		if !c.fitness().SlowDisk() {
 			continue
@@ -82,13 +83,13 @@ func (c coordinator) locked(ctx context.Context) bool {
 	return err == nil && locked
 }
 
-func (c coordinator) stepDown(ctx context.Context, v roster.View, d rolemove.Decision, history *moveHistory) {
+func (c coordinator) stepDown(ctx context.Context, v roster.View, d rolemove.Decision, history *mover.History) {
 	// A slow member also takes long to learn that its request has succeeded.
 	err := c.moveLeader(ctx, v, d.To, timing.ChangeTimeout)
-	history.add(rolemove.Attempt{Move: d.Move, Failed: err != nil})
+	history.Add(rolemove.Attempt{Move: d.Move, Failed: err != nil})
 	if err != nil {
 		c.log.Warn("cannot hand etcd's leadership over", "to", d.To, "evidence", d.Evidence, "err", err)
 		return
 	}
-	c.announce(ctx, c.self, wire.Warning, "EtcdLeaderMoved", fmt.Sprintf("moved etcd's leadership from %s to %s, because %s", d.From, d.To, d.Evidence))
+	c.events.Announce(ctx, c.self, wire.Warning, "EtcdLeaderMoved", fmt.Sprintf("moved etcd's leadership from %s to %s, because %s", d.From, d.To, d.Evidence))
 }

@@ -1,7 +1,9 @@
 package server
 
 import (
+	"github.com/redoubtdb/redoubt/control/store"
 	"github.com/redoubtdb/redoubt/internal/server/checkup"
+	"github.com/redoubtdb/redoubt/internal/server/mover"
 	"github.com/redoubtdb/redoubt/internal/server/revisions"
 	"github.com/redoubtdb/redoubt/internal/server/rollout"
 )
@@ -31,4 +33,10 @@ func (s *supervisor) assemble() {
 		Etcd: s.etcd, Local: s.local, Peers: s.peers, BucketClock: &s.meter.BucketClock,
 		State: s.state, Status: s.status.Load, Checked: s.checked.Load, Report: s.cfg.ReportHealth, Log: s.log,
 	}
+
+	events := mover.Events{Store: store.Attach(s.etcd, store.Options{}).Events, Log: s.log}
+	s.mover = mover.New(mover.Config{
+		Dir: s.dir, Self: s.self, Etcd: s.etcd, Peers: s.peers, Meter: &s.meter, Events: events,
+		State: s.state, Status: s.status.Load, ReadBucket: s.readBucket, Log: s.log,
+	})
 }

@@ -16,7 +16,6 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/redoubtdb/redoubt/control/agent"
-	"github.com/redoubtdb/redoubt/control/store"
 	"github.com/redoubtdb/redoubt/control/wire"
 	"github.com/redoubtdb/redoubt/internal/base/backoff"
 	"github.com/redoubtdb/redoubt/internal/base/wallclock"
@@ -31,10 +30,10 @@ import (
 	"github.com/redoubtdb/redoubt/internal/server/home"
 	"github.com/redoubtdb/redoubt/internal/server/login"
 	"github.com/redoubtdb/redoubt/internal/server/member"
+	"github.com/redoubtdb/redoubt/internal/server/mover"
 	"github.com/redoubtdb/redoubt/internal/server/peer"
 	"github.com/redoubtdb/redoubt/internal/server/process"
 	"github.com/redoubtdb/redoubt/internal/server/revisions"
-	"github.com/redoubtdb/redoubt/internal/server/rolemove"
 	"github.com/redoubtdb/redoubt/internal/server/rollout"
 	"github.com/redoubtdb/redoubt/internal/server/roster"
 	"github.com/redoubtdb/redoubt/internal/server/timing"
@@ -95,6 +94,7 @@ type supervisor struct {
 	follower  *revisions.Follower
 	preflight revisions.Preflight
 	monitor   checkup.Monitor
+	mover     *mover.Mover
 	upgrader  *rollout.Upgrader
 
 	status atomic.Pointer[roster.Status]
@@ -104,11 +104,7 @@ type supervisor struct {
 	checked  atomic.Pointer[etcdstate.LastCheck]
 	vetted   atomic.Bool // see vet
 	meter    vitals.Meter
-	moves    moveHistory
 	revision revisionState
-
-	complaints chan []rolemove.Shard  // for reviewSuspects
-	withdrawn  atomic.Pointer[string] // see bucketRoute
 
 	mu       sync.Mutex // held during a check; guards what follows, and saving the state
 	secrets  home.Secrets
@@ -130,7 +126,6 @@ func Run(ctx context.Context, cfg Config) (err error) {
 	}
 	s := &supervisor{cfg: cfg, dir: cfg.Dir, self: state.Self, log: cfg.Logger, started: time.Now().UTC(), peers: peer.NewClient(cfg.Dir)}
 	defer s.peers.Close()
-	s.complaints = make(chan []rolemove.Shard, maxComplaints)
 	s.saved.Store(&state)
 	s.dir.ReserveSpace(state.Settings)
 	if s.secrets, err = s.dir.Secrets(); err != nil {
@@ -196,12 +191,12 @@ func (s *supervisor) run(ctx context.Context) error {
 	background.Go(func() { s.repeat(ctx, recordsEvery, "cannot check the installation's record", s.keepRecords) })
 	background.Go(func() { s.hints.Run(ctx, s.state(), func() bool { return s.status.Load().Quorum }) })
 	background.Go(func() { s.repeat(ctx, 3*timing.Tick, "cannot update the clusters' engines", s.upgrader.Tend) })
-	background.Go(func() { c.watchLeadership(ctx, func() roster.View { return s.state().View }, &s.moves) })
-	background.Go(func() { s.reportSuspects(ctx) })
-	background.Go(func() { s.reviewSuspects(ctx) })
-	background.Go(func() { s.bucketRoute().watch(ctx) })
+	background.Go(func() { c.watchLeadership(ctx, func() roster.View { return s.state().View }, &s.mover.History) })
+	background.Go(func() { s.mover.ReportSuspects(ctx) })
+	background.Go(func() { s.mover.ReviewSuspects(ctx) })
+	background.Go(func() { s.mover.WatchBucketRoute(ctx) })
 	serving := func() bool { return s.status.Load().Serving != 0 }
-	guard := s.relayGuard()
+	guard := s.mover.RelayGuard()
 	background.Go(func() { guard.Run(ctx) })
 	background.Go(func() {
 		recovering := func() bool { return s.state().View.Recovering }
@@ -251,8 +246,7 @@ func (s *supervisor) repeat(ctx context.Context, every time.Duration, failure st
 func (s *supervisor) state() home.State { return *s.saved.Load() }
 
 func (s *supervisor) coordinator() coordinator {
-	events := store.Attach(s.etcd, store.Options{}).Events
-	return coordinator{self: s.self, local: s.local, peers: s.peers, hints: s.hints, events: events, log: s.log, newer: &s.newer, fitness: s.fitness, checked: &s.checked}
+	return coordinator{self: s.self, local: s.local, peers: s.peers, hints: s.hints, events: s.mover.Events, log: s.log, newer: &s.newer, fitness: s.mover.Fitness, checked: &s.checked}
 }
 
 // update changes the state, on disk first.
@@ -354,4 +348,8 @@ func (s *supervisor) checkStore(ctx context.Context) error {
 		return fmt.Errorf("%s: %w", noBucketAdvice, err)
 	}
 	return s.update(func(next *home.State) { next.StoreChecked = true })
+}
+
+func (s *supervisor) readBucket(ctx context.Context) error {
+	return s.bucket.Probe(ctx, s.state().View.Generation)
 }

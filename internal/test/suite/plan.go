@@ -71,6 +71,7 @@ var plan = []rule{
 	{pkg: "internal/server/revisions"},
 	{pkg: "internal/server/vitals"},
 	{pkg: "internal/server/operator"},
+	{pkg: "internal/server/mover"},
 	{pkg: "internal/control/keywrap"},
 	{pkg: "internal/jobs/region", tests: "TestSwitchoverFromEitherRegion|TestBothRegionsArePromoted"},
 	{pkg: "internal/jobs/region", kind: compute}, // under virtual time

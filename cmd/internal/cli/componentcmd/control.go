@@ -32,9 +32,9 @@ import (
 	"github.com/redoubtdb/redoubt/internal/base/wallclock"
 	"github.com/redoubtdb/redoubt/internal/crypto/tlsfiles"
 	"github.com/redoubtdb/redoubt/internal/jobs/reshard"
-	"github.com/redoubtdb/redoubt/internal/server"
 	"github.com/redoubtdb/redoubt/internal/server/clockvote"
 	"github.com/redoubtdb/redoubt/internal/server/home"
+	"github.com/redoubtdb/redoubt/internal/server/mover"
 	"github.com/redoubtdb/redoubt/internal/telemetry/certexpiry"
 	"github.com/redoubtdb/redoubt/internal/telemetry/metricsserver"
 	"github.com/redoubtdb/redoubt/node"
@@ -220,12 +220,12 @@ func runControl(cmd *cobra.Command, o *controlOptions) (err error) {
 			return fmt.Errorf("--clock-witnesses: %w", err)
 		}
 		defer stopWatching()
-		report, stopAsking, err := server.WatchFitness(ctx, home.Dir(o.serverDir))
+		report, stopAsking, err := mover.WatchFitness(ctx, home.Dir(o.serverDir))
 		if err != nil {
 			return fmt.Errorf("--clock-witnesses: %w", err)
 		}
 		defer stopAsking()
-		o.unreachable = server.Unreachable(home.Dir(o.serverDir))
+		o.unreachable = mover.Unreachable(home.Dir(o.serverDir))
 		o.fitness = func() plane.Fitness {
 			r := report()
 			return plane.Fitness{Problem: r.Withdrawn, MovesOff: r.MovesOff}

@@ -14,8 +14,8 @@ import (
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/target"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/usage"
 	"github.com/redoubtdb/redoubt/control/wire"
-	"github.com/redoubtdb/redoubt/internal/server"
 	"github.com/redoubtdb/redoubt/internal/server/home"
+	"github.com/redoubtdb/redoubt/internal/server/mover"
 )
 
 // New returns `redoubt failover`.
@@ -65,7 +65,7 @@ replica takes over automatically when the primary's lease expires.
 			return err
 		}
 		if s.OnServer {
-			if *to, err = s.AdminShard().ReachableSuccessor(ctx, *to, server.Unreachable(home.Find())); err != nil {
+			if *to, err = s.AdminShard().ReachableSuccessor(ctx, *to, mover.Unreachable(home.Find())); err != nil {
 				return err
 			}
 		}

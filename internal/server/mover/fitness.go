@@ -1,4 +1,4 @@
-package server
+package mover
 
 import (
 	"context"
@@ -14,9 +14,9 @@ import (
 	"github.com/redoubtdb/redoubt/internal/server/timing"
 )
 
-// moveHistory has the automatic moves that this process has attempted or declined. It is kept in memory, because the
+// History has the automatic moves that this process has attempted or declined. It is kept in memory, because the
 // disk and etcd may be the fault. It is safe for concurrent use.
-type moveHistory struct {
+type History struct {
 	mu    sync.Mutex
 	all   []timedAttempt
 	stays map[string]timedStay // by primary
@@ -35,13 +35,14 @@ type timedAttempt struct {
 	at time.Time
 }
 
-func (h *moveHistory) add(a rolemove.Attempt) {
+// Add records an attempt.
+func (h *History) Add(a rolemove.Attempt) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.all = append(h.all, timedAttempt{a, time.Now()})
 }
 
-func (h *moveHistory) recent() (attempts []rolemove.Attempt) {
+func (h *History) recent() (attempts []rolemove.Attempt) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.all = slices.DeleteFunc(h.all, func(a timedAttempt) bool { return time.Since(a.at) >= rolemove.Memory })
@@ -52,7 +53,7 @@ func (h *moveHistory) recent() (attempts []rolemove.Attempt) {
 	return attempts
 }
 
-func (h *moveHistory) noteStay(primary string, s health.Stay) {
+func (h *History) noteStay(primary string, s health.Stay) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if h.stays == nil {
@@ -61,7 +62,7 @@ func (h *moveHistory) noteStay(primary string, s health.Stay) {
 	h.stays[primary] = timedStay{s, time.Now()}
 }
 
-func (h *moveHistory) recentStays() map[string]health.Stay {
+func (h *History) recentStays() map[string]health.Stay {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	maps.DeleteFunc(h.stays, func(_ string, s timedStay) bool { return s.Why == "" || time.Since(s.at) >= stayMemory })
@@ -72,25 +73,26 @@ func (h *moveHistory) recentStays() map[string]health.Stay {
 	return all
 }
 
-// describeMoves adds to the machine's vitals why primaries stay where they are.
-func (s *supervisor) describeMoves(v *health.Vitals) {
-	settings := s.status.Load().Settings
-	v.MovesOff, v.Stays = settings != nil && settings.AutomaticMoves == roster.MovesOff, s.moves.recentStays()
+// DescribeMoves adds to the machine's vitals why primaries stay where they are.
+func (mv *Mover) DescribeMoves(v *health.Vitals) {
+	settings := mv.Status().Settings
+	v.MovesOff, v.Stays = settings != nil && settings.AutomaticMoves == roster.MovesOff, mv.History.recentStays()
 }
 
-// fitness returns this machine's report. It waits for neither the disk nor etcd.
-func (s *supervisor) fitness() rolemove.Report {
-	status, r := s.status.Load(), s.meter.Fitness()
-	r.Machine, r.Attempts = s.self.Name, s.moves.recent()
+// Fitness returns this machine's report. It waits for neither the disk nor etcd.
+func (mv *Mover) Fitness() rolemove.Report {
+	status, r := mv.Status(), mv.Meter.Fitness()
+	r.Machine, r.Attempts = mv.Self.Name, mv.History.recent()
 	r.MovesOff, r.Stopping = status.Settings.AutomaticMoves != roster.MovesOn, status.Problem == roster.StoppingProblem
 	r.EtcdStalled = !status.Quorum || status.Serving == 0
-	if why := s.withdrawn.Load(); why != nil {
+	if why := mv.withdrawn.Load(); why != nil {
 		r.Withdrawn = *why
 	}
 	return r
 }
 
-func askFitness(ctx context.Context, peers peer.Client, machines []roster.Machine) []rolemove.Report {
+// AskFitness asks machines for their reports, without a trial.
+func AskFitness(ctx context.Context, peers peer.Client, machines []roster.Machine) []rolemove.Report {
 	return gatherReports(ctx, timing.Tick, machines, func(ctx context.Context, m roster.Machine) (rolemove.Report, error) {
 		return peer.Fitness.Call(ctx, peers, m, peer.None{})
 	})

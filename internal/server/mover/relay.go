@@ -1,4 +1,4 @@
-package server
+package mover
 
 import (
 	"context"
@@ -14,32 +14,31 @@ import (
 	"github.com/redoubtdb/redoubt/internal/server/roster"
 )
 
-// relayGuard returns a guard for this machine's relay.
-func (s *supervisor) relayGuard() *relayguard.Guard {
-	c := s.coordinator()
+// RelayGuard returns a guard for this machine's relay.
+func (mv *Mover) RelayGuard() *relayguard.Guard {
 	return relayguard.New(relayguard.Config{
-		Machine: s.self.Name, Relay: agent.RelayIn(s.dir.Path(home.Agent)), Proc: os.DirFS("/proc"), Logger: s.log,
-		Own: s.meter.Prober.Report, Others: s.probesOfOthers,
+		Machine: mv.Self.Name, Relay: agent.RelayIn(mv.Dir.Path(home.Agent)), Proc: os.DirFS("/proc"), Logger: mv.Log,
+		Own: mv.Meter.Prober.Report, Others: mv.probesOfOthers,
 		Held: func() bool {
-			return s.status.Load().Settings.AutomaticMoves != roster.MovesOn || s.state().View.Recovering
+			return mv.Status().Settings.AutomaticMoves != roster.MovesOn || mv.State().View.Recovering
 		},
 		Announce: func(ctx context.Context, kind wire.EventType, reason, message string) {
-			c.announce(ctx, s.self, kind, reason, message)
+			mv.Events.Announce(ctx, mv.Self, kind, reason, message)
 		},
 	})
 }
 
 // probesOfOthers returns the results of the other machines that answer, by name.
-func (s *supervisor) probesOfOthers(ctx context.Context) map[string]*probe.Report {
+func (mv *Mover) probesOfOthers(ctx context.Context) map[string]*probe.Report {
 	reports := map[string]*probe.Report{}
 	var mu sync.Mutex
 	var all sync.WaitGroup
-	for _, m := range s.state().View.Machines {
-		if m.ID == s.self.ID || m.Removing {
+	for _, m := range mv.State().View.Machines {
+		if m.ID == mv.Self.ID || m.Removing {
 			continue
 		}
 		all.Go(func() {
-			if v, err := peer.Vitals.Call(ctx, s.peers, m, peer.None{}); err == nil && v != nil && v.Probes != nil {
+			if v, err := peer.Vitals.Call(ctx, mv.Peers, m, peer.None{}); err == nil && v != nil && v.Probes != nil {
 				mu.Lock()
 				defer mu.Unlock()
 				reports[m.Name] = v.Probes

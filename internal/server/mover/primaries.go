@@ -1,4 +1,4 @@
-package server
+package mover
 
 import (
 	"context"
@@ -20,7 +20,7 @@ type primaryReview struct {
 	shard     rolemove.Shard
 	fence     *etcdfence.Shard
 	machineOf map[string]string // by node
-	history   *moveHistory
+	history   *History
 	log       *slog.Logger
 
 	trial    func(ctx context.Context, ports []string) []rolemove.Report
@@ -40,12 +40,12 @@ func (r primaryReview) run(ctx context.Context) error {
 	}
 	next, err := r.failOver(ctx, f.Primary, successor, epoch)
 	if err != nil {
-		r.history.add(rolemove.Attempt{Move: d.Move, Failed: true})
+		r.history.Add(rolemove.Attempt{Move: d.Move, Failed: true})
 		r.log.Warn("a primary has not handed over", "node", f.Primary.ID, "to", successor, "evidence", d.Evidence, "err", err)
 		return nil
 	}
 	d.To = next.Machine
-	r.history.add(rolemove.Attempt{Move: d.Move})
+	r.history.Add(rolemove.Attempt{Move: d.Move})
 	r.announce(ctx, d.From, fmt.Sprintf("moved the primary of %v from %s to %s, because %s", r.shard, d.From, d.To, d.Evidence))
 	return nil
 }

@@ -1,4 +1,4 @@
-package server
+package mover
 
 import (
 	"context"
@@ -76,26 +76,22 @@ func (t trial) tryBucket(ctx context.Context) rolemove.Result {
 	return ""
 }
 
-func (s *supervisor) readBucket(ctx context.Context) error {
-	return s.bucket.Probe(ctx, s.state().View.Generation)
-}
-
 // answerTrial handles peer.Trial.
-func (s *supervisor) answerTrial(ctx context.Context, ports []string) (rolemove.Report, error) {
-	paths := trial{new(net.Dialer).DialContext, s.readBucket}.run(ctx, ports)
-	r := s.fitness()
+func (mv *Mover) answerTrial(ctx context.Context, ports []string) (rolemove.Report, error) {
+	paths := trial{new(net.Dialer).DialContext, mv.ReadBucket}.run(ctx, ports)
+	r := mv.Fitness()
 	r.Paths = paths
 	return r, nil
 }
 
 // stayingMachines returns the machines that are not being removed, including this one.
-func (s *supervisor) stayingMachines() []roster.Machine {
-	return slices.DeleteFunc(slices.Clone(s.state().View.Machines), func(m roster.Machine) bool { return m.Removing })
+func (mv *Mover) stayingMachines() []roster.Machine {
+	return slices.DeleteFunc(slices.Clone(mv.State().View.Machines), func(m roster.Machine) bool { return m.Removing })
 }
 
 // tryEverywhere runs a trial on all machines at once.
-func (s *supervisor) tryEverywhere(ctx context.Context, ports []string) []rolemove.Report {
-	return gatherReports(ctx, trialTime+timing.Tick, s.stayingMachines(), func(ctx context.Context, m roster.Machine) (rolemove.Report, error) {
-		return peer.Trial.Call(ctx, s.peers, m, ports)
+func (mv *Mover) tryEverywhere(ctx context.Context, ports []string) []rolemove.Report {
+	return gatherReports(ctx, trialTime+timing.Tick, mv.stayingMachines(), func(ctx context.Context, m roster.Machine) (rolemove.Report, error) {
+		return peer.Trial.Call(ctx, mv.Peers, m, ports)
 	})
 }

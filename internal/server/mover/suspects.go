@@ -1,4 +1,4 @@
-package server
+package mover
 
 import (
 	"context"
@@ -28,58 +28,58 @@ const (
 	maxComplaints = 64
 )
 
-// reportSuspects complains of the primaries that this machine's prober suspects, until ctx ends.
-func (s *supervisor) reportSuspects(ctx context.Context) {
+// ReportSuspects complains of the primaries that this machine's prober suspects, until ctx ends.
+func (mv *Mover) ReportSuspects(ctx context.Context) {
 	for told := map[rolemove.Shard]time.Time{}; cadence.Sleep(ctx, timing.Tick/2) == nil; {
 		maps.DeleteFunc(told, func(_ rolemove.Shard, at time.Time) bool { return time.Since(at) >= complainEvery })
 		var suspects []rolemove.Shard
-		for cluster, numbers := range s.meter.Prober.Suspects(suspectAfter) {
+		for cluster, numbers := range mv.Meter.Prober.Suspects(suspectAfter) {
 			for _, n := range numbers {
 				if shard := (rolemove.Shard{Cluster: cluster, Number: n}); told[shard].IsZero() {
 					suspects, told[shard] = append(suspects, shard), time.Now()
 				}
 			}
 		}
-		s.complain(ctx, suspects)
+		mv.complain(ctx, suspects)
 	}
 }
 
 // complainOfOwnShards is for a fault of this machine. The reviewers find out which of its nodes are primaries.
-func (s *supervisor) complainOfOwnShards(ctx context.Context) {
+func (mv *Mover) complainOfOwnShards(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, timing.EtcdTimeout)
 	defer cancel()
-	nodes, _ := fleet.Open(s.etcd, fleet.Options{}).Assignments(ctx, s.self.Name) // no failover is possible without etcd
+	nodes, _ := fleet.Open(mv.Etcd, fleet.Options{}).Assignments(ctx, mv.Self.Name) // no failover is possible without etcd
 	var suspects []rolemove.Shard
 	for _, n := range nodes {
 		suspects = append(suspects, rolemove.Shard{Cluster: n.Cluster, Number: n.Shard})
 	}
-	s.complain(ctx, suspects)
+	mv.complain(ctx, suspects)
 }
 
-func (s *supervisor) complain(ctx context.Context, suspects []rolemove.Shard) {
-	if len(suspects) == 0 || s.fitness().MovesOff {
+func (mv *Mover) complain(ctx context.Context, suspects []rolemove.Shard) {
+	if len(suspects) == 0 || mv.Fitness().MovesOff {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, timing.Tick)
 	defer cancel()
 	var all sync.WaitGroup
-	for _, m := range s.stayingMachines() {
-		all.Go(func() { _, _ = peer.Suspect.Call(ctx, s.peers, m, suspects) }) // it is repeated while the fault lasts
+	for _, m := range mv.stayingMachines() {
+		all.Go(func() { _, _ = peer.Suspect.Call(ctx, mv.Peers, m, suspects) }) // it is repeated while the fault lasts
 	}
 	all.Wait()
 }
 
 // hearComplaint handles peer.Suspect.
-func (s *supervisor) hearComplaint(_ context.Context, suspects []rolemove.Shard) (peer.None, error) {
+func (mv *Mover) hearComplaint(_ context.Context, suspects []rolemove.Shard) (peer.None, error) {
 	select {
-	case s.complaints <- suspects:
+	case mv.complaints <- suspects:
 	default:
 	}
 	return peer.None{}, nil
 }
 
-// reviewSuspects runs at most one review of each shard at a time, until ctx ends.
-func (s *supervisor) reviewSuspects(ctx context.Context) {
+// ReviewSuspects runs at most one review of each shard at a time, until ctx ends.
+func (mv *Mover) ReviewSuspects(ctx context.Context) {
 	var reviews sync.WaitGroup
 	defer reviews.Wait()
 	var running sync.Map // by shard
@@ -87,16 +87,16 @@ func (s *supervisor) reviewSuspects(ctx context.Context) {
 		select {
 		case <-ctx.Done():
 			return
-		case suspects := <-s.complaints:
-			machineOf := sync.OnceValue(func() map[string]string { return s.machinesOfNodes(ctx) })
+		case suspects := <-mv.complaints:
+			machineOf := sync.OnceValue(func() map[string]string { return mv.machinesOfNodes(ctx) })
 			for _, shard := range suspects {
 				if _, busy := running.LoadOrStore(shard, nil); busy {
 					continue
 				}
 				reviews.Go(func() {
 					defer running.Delete(shard)
-					if err := s.reviewOf(shard, machineOf()).run(ctx); err != nil {
-						s.log.Debug("cannot review a primary", "shard", shard.String(), "err", err) // health reports etcd's faults
+					if err := mv.reviewOf(shard, machineOf()).run(ctx); err != nil {
+						mv.Log.Debug("cannot review a primary", "shard", shard.String(), "err", err) // health reports etcd's faults
 					}
 				})
 			}
@@ -105,10 +105,10 @@ func (s *supervisor) reviewSuspects(ctx context.Context) {
 }
 
 // machinesOfNodes returns the machine of each node that is meant to run. It is empty if etcd does not answer.
-func (s *supervisor) machinesOfNodes(ctx context.Context) map[string]string {
+func (mv *Mover) machinesOfNodes(ctx context.Context) map[string]string {
 	ctx, cancel := context.WithTimeout(ctx, timing.EtcdTimeout)
 	defer cancel()
-	all, _ := fleet.Open(s.etcd, fleet.Options{}).Overview(ctx)
+	all, _ := fleet.Open(mv.Etcd, fleet.Options{}).Overview(ctx)
 	machines := map[string]string{}
 	for host, assigned := range all.Assigned {
 		for node, a := range assigned {
@@ -120,16 +120,16 @@ func (s *supervisor) machinesOfNodes(ctx context.Context) map[string]string {
 	return machines
 }
 
-func (s *supervisor) reviewOf(shard rolemove.Shard, machineOf map[string]string) primaryReview {
+func (mv *Mover) reviewOf(shard rolemove.Shard, machineOf map[string]string) primaryReview {
 	return primaryReview{
-		self: s.self.Name, shard: shard, fence: etcdfence.Open(s.etcd, shard.Cluster, shard.Number, etcdfence.Options{}),
-		machineOf: machineOf, history: &s.moves, log: s.log, trial: s.tryEverywhere,
+		self: mv.Self.Name, shard: shard, fence: etcdfence.Open(mv.Etcd, shard.Cluster, shard.Number, etcdfence.Options{}),
+		machineOf: machineOf, history: &mv.History, log: mv.Log, trial: mv.tryEverywhere,
 		held: func(ctx context.Context) bool {
-			locked, err := roster.Locked(ctx, s.etcd)
-			return locked || err != nil || s.state().View.Recovering
+			locked, err := roster.Locked(ctx, mv.Etcd)
+			return locked || err != nil || mv.State().View.Recovering
 		},
 		announce: func(ctx context.Context, from, message string) {
-			s.coordinator().announce(ctx, roster.Machine{Name: from}, wire.Warning, "PrimaryMoved", message)
+			mv.Events.Announce(ctx, roster.Machine{Name: from}, wire.Warning, "PrimaryMoved", message)
 		},
 	}
 }

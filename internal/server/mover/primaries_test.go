@@ -1,4 +1,4 @@
-package server
+package mover
 
 import (
 	"context"
@@ -41,7 +41,7 @@ func TestReviewOfAnUnreachablePrimary(t *testing.T) {
 				first, events := primary(), new(atomic.Int32)
 				time.Sleep(5 * time.Second)
 				r := primaryReview{
-					fence: s.Fence, machineOf: map[string]string{}, history: new(moveHistory), log: slog.New(slog.DiscardHandler),
+					fence: s.Fence, machineOf: map[string]string{}, history: new(History), log: slog.New(slog.DiscardHandler),
 					held: func(context.Context) bool { return c.held }, announce: func(context.Context, string, string) { events.Add(1) },
 					trial: func(_ context.Context, ports []string) (all []rolemove.Report) {
 						time.Sleep(trialTime)
@@ -98,7 +98,7 @@ func TestClockThatIsAheadMovesAPrimaryOnlyWhileMovesAreOn(t *testing.T) {
 			time.Sleep(time.Minute)
 			event := ""
 			r := primaryReview{
-				self: "b", fence: s.Fence, machineOf: machineOf, history: new(moveHistory), log: slog.New(slog.DiscardHandler),
+				self: "b", fence: s.Fence, machineOf: machineOf, history: new(History), log: slog.New(slog.DiscardHandler),
 				held: func(context.Context) bool { return false }, announce: func(_ context.Context, _, message string) { event = message },
 				trial: func(_ context.Context, ports []string) []rolemove.Report {
 					paths := rolemove.Paths{Ports: map[string]rolemove.Result{ports[0]: rolemove.Works, ports[1]: rolemove.Works}}

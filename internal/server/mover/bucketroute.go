@@ -1,4 +1,4 @@
-package server
+package mover
 
 import (
 	"context"
@@ -26,7 +26,7 @@ const (
 // bucketRoute gives up this machine's roles while it alone is cut off from the bucket.
 type bucketRoute struct {
 	self      string
-	history   *moveHistory
+	history   *History
 	withdrawn *atomic.Pointer[string] // see rolemove.Report
 	log       *slog.Logger
 
@@ -36,12 +36,12 @@ type bucketRoute struct {
 	complain func(context.Context) // of this machine's primaries
 }
 
-func (s *supervisor) bucketRoute() bucketRoute {
+func (mv *Mover) bucketRoute() bucketRoute {
 	return bucketRoute{
-		self: s.self.Name, history: &s.moves, withdrawn: &s.withdrawn, log: s.log,
-		inDoubt: func() bool { return s.meter.BucketInDoubt(trialTime) },
-		held:    func() bool { return s.fitness().MovesOff || s.state().View.Recovering },
-		trial:   s.tryEverywhere, complain: s.complainOfOwnShards,
+		self: mv.Self.Name, history: &mv.History, withdrawn: &mv.withdrawn, log: mv.Log,
+		inDoubt: func() bool { return mv.Meter.BucketInDoubt(trialTime) },
+		held:    func() bool { return mv.Fitness().MovesOff || mv.State().View.Recovering },
+		trial:   mv.tryEverywhere, complain: mv.complainOfOwnShards,
 	}
 }
 
@@ -64,7 +64,7 @@ func (b bucketRoute) watch(ctx context.Context) {
 		lost, lastLost = lost+1, time.Now()
 		b.complain(ctx)
 		if d := rolemove.Decide(f); d.Evidence != "" && lost >= lostTrials && b.withdrawn.CompareAndSwap(nil, &d.Evidence) {
-			b.history.add(rolemove.Attempt{Move: d.Move})
+			b.history.Add(rolemove.Attempt{Move: d.Move})
 			b.log.Warn("this machine's control plane leaves the leadership and the jobs to others", "evidence", d.Evidence)
 		}
 	}

@@ -1,4 +1,4 @@
-package server
+package mover
 
 import (
 	"context"
@@ -48,7 +48,7 @@ func TestControlPlaneWithdrawsWhileItAloneLacksTheBucket(t *testing.T) {
 		var cutOff atomic.Int32 // how many machines, starting with this one
 		var held, complained atomic.Bool
 		b := bucketRoute{
-			self: "a", history: new(moveHistory), withdrawn: new(atomic.Pointer[string]), log: slog.New(slog.DiscardHandler),
+			self: "a", history: new(History), withdrawn: new(atomic.Pointer[string]), log: slog.New(slog.DiscardHandler),
 			inDoubt: func() bool { return cutOff.Load() > 0 }, held: held.Load, complain: func(context.Context) { complained.Store(true) },
 		}
 		b.trial = func(context.Context, []string) []rolemove.Report {
