@@ -157,13 +157,3 @@ func (s *supervisor) recentHealth(ctx context.Context) (member.Health, error) {
 	}
 	return etcdstate.MemberHealth(ctx, s.local)
 }
-
-// survey is that of peer.Client, without a request to this machine.
-func (s *supervisor) survey(ctx context.Context, v roster.View) roster.Survey {
-	others := slices.DeleteFunc(slices.Clone(v.Machines), func(m roster.Machine) bool { return m.ID == s.self.ID })
-	found, _ := s.peers.Survey(ctx, roster.View{Machines: others})
-	if found.View = v; len(others) < len(v.Machines) {
-		found.Statuses[s.self.ID] = *s.status.Load()
-	}
-	return found
-}

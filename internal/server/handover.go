@@ -77,7 +77,7 @@ func (s *supervisor) leave(ctx context.Context) error {
 	if err := timing.Retry(ctx, drainTimeout, nil, func(ctx context.Context) error {
 		// Draining gives a shard without replicas a second node.
 		return errors.Join(fleet.Open(s.etcd, fleet.Options{}).Drain(ctx, nil, s.self.Name, true),
-			s.coordinator().resign(ctx), handOver(ctx, s.etcd, s.dir, s.self.Name, true, s.log))
+			s.coordinator.Resign(ctx), handOver(ctx, s.etcd, s.dir, s.self.Name, true, s.log))
 	}); err != nil {
 		s.log.Warn("could not hand over everything", "err", err)
 	}
@@ -100,7 +100,7 @@ func (s *supervisor) shutDown(ctx context.Context, cause error) (err error) {
 	removed, restart := errors.Is(cause, roster.ErrRemoved), errors.Is(cause, ErrRestart)
 	if last.Quorum && !removed {
 		// etcd's leader moves first, because primaries follow it.
-		if err := errors.Join(s.coordinator().resign(ctx), handOver(ctx, s.etcd, s.dir, s.self.Name, s.cfg.StopNodes && !restart, s.log)); err != nil {
+		if err := errors.Join(s.coordinator.Resign(ctx), handOver(ctx, s.etcd, s.dir, s.self.Name, s.cfg.StopNodes && !restart, s.log)); err != nil {
 			s.log.Warn("could not hand over everything", "err", err)
 		}
 	}

@@ -3,6 +3,7 @@ package server
 import (
 	"github.com/redoubtdb/redoubt/control/store"
 	"github.com/redoubtdb/redoubt/internal/server/checkup"
+	"github.com/redoubtdb/redoubt/internal/server/coordinator"
 	"github.com/redoubtdb/redoubt/internal/server/mover"
 	"github.com/redoubtdb/redoubt/internal/server/revisions"
 	"github.com/redoubtdb/redoubt/internal/server/rollout"
@@ -39,4 +40,10 @@ func (s *supervisor) assemble() {
 		Dir: s.dir, Self: s.self, Etcd: s.etcd, Peers: s.peers, Meter: &s.meter, Events: events,
 		State: s.state, Status: s.status.Load, ReadBucket: s.readBucket, Log: s.log,
 	})
+
+	s.coordinator = coordinator.Coordinator{
+		Dir: s.dir, Self: s.self, Local: s.local, Peers: s.peers, Bucket: s.bucket, Hints: s.hints, Clock: s.clock,
+		Events: events, History: &s.mover.History, Log: s.log,
+		State: s.state, Status: s.status.Load, Fitness: s.mover.Fitness, Checked: &s.checked, Newer: &s.newer,
+	}
 }

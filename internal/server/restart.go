@@ -20,13 +20,6 @@ func (s *supervisor) announceRestart(ctx context.Context) {
 	}
 }
 
-// announceJoin does nothing for a repeated join, which would extend the time limit.
-func (s *supervisor) announceJoin(ctx context.Context, m roster.Machine) {
-	if _, listed := s.state().View.ByID(m.ID); !listed {
-		etcdstate.AnnounceTransition(ctx, s.etcd, m, roster.Joining)
-	}
-}
-
 // finishRestart withdraws any announcement once the machine is ready, so that its next failure shows at once.
 func (s *supervisor) finishRestart(ctx context.Context) {
 	for s.status.Load().Problem != "" {

@@ -138,16 +138,3 @@ func (s *supervisor) search(ctx context.Context, known roster.View, unread error
 	}
 	return cmp.Or(s.follower.RefuseMissedCAs(), etcdstate.ErrNoQuorum)
 }
-
-// exchangeClocks learns the clocks of etcd's members, and advances that of its own.
-func (s *supervisor) exchangeClocks(ctx context.Context) error {
-	v := s.state().View
-	survey := s.survey(ctx, roster.View{Machines: slices.Concat(v.With(roster.Voter), v.With(roster.Learner))})
-	for _, other := range survey.Statuses {
-		s.clock.Learn(other.Clock)
-	}
-	if id := s.status.Load().Serving; id != 0 {
-		return s.clock.Advance(id)
-	}
-	return nil
-}

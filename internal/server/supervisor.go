@@ -25,6 +25,7 @@ import (
 	"github.com/redoubtdb/redoubt/internal/health/probe"
 	"github.com/redoubtdb/redoubt/internal/server/checkup"
 	"github.com/redoubtdb/redoubt/internal/server/clockvote"
+	"github.com/redoubtdb/redoubt/internal/server/coordinator"
 	"github.com/redoubtdb/redoubt/internal/server/etcdstate"
 	"github.com/redoubtdb/redoubt/internal/server/founding"
 	"github.com/redoubtdb/redoubt/internal/server/home"
@@ -90,12 +91,13 @@ type supervisor struct {
 
 	witnesses clockvote.Witnesses
 
-	writer    revisions.Writer
-	follower  *revisions.Follower
-	preflight revisions.Preflight
-	monitor   checkup.Monitor
-	mover     *mover.Mover
-	upgrader  *rollout.Upgrader
+	writer      revisions.Writer
+	follower    *revisions.Follower
+	preflight   revisions.Preflight
+	monitor     checkup.Monitor
+	mover       *mover.Mover
+	coordinator coordinator.Coordinator
+	upgrader    *rollout.Upgrader
 
 	status atomic.Pointer[roster.Status]
 	saved  atomic.Pointer[home.State]
@@ -181,17 +183,19 @@ func (s *supervisor) run(ctx context.Context) error {
 	}
 	defer stopListening()
 	var background sync.WaitGroup
-	c := s.coordinator()
-	background.Go(func() { s.repeat(ctx, timing.Tick/2, "cannot change etcd's members yet", c.memberChanger(s.survey)) })
-	background.Go(func() { s.repeat(ctx, 2*timing.Tick, "cannot reclaim space in etcd", c.spaceReclaimer()) })
+	c := s.coordinator
+	background.Go(func() { s.repeat(ctx, timing.Tick/2, "cannot change etcd's members yet", c.MemberChanger()) })
+	background.Go(func() { s.repeat(ctx, 2*timing.Tick, "cannot reclaim space in etcd", c.SpaceReclaimer()) })
 	background.Go(func() {
-		s.repeat(ctx, timing.Tick, "cannot write the heartbeat to the bucket", c.heartbeat(s.meter.NoteHeartbeat))
+		s.repeat(ctx, timing.Tick, "cannot write the heartbeat to the bucket", c.Heartbeat(s.meter.NoteHeartbeat))
 	})
-	background.Go(func() { s.repeat(ctx, 2*timing.Tick, "cannot record the age of etcd's data", s.exchangeClocks) })
-	background.Go(func() { s.repeat(ctx, recordsEvery, "cannot check the installation's record", s.keepRecords) })
+	background.Go(func() { s.repeat(ctx, 2*timing.Tick, "cannot record the age of etcd's data", c.ExchangeClocks) })
+	background.Go(func() {
+		s.repeat(ctx, coordinator.RecordsEvery, "cannot check the installation's record", c.KeepRecords)
+	})
 	background.Go(func() { s.hints.Run(ctx, s.state(), func() bool { return s.status.Load().Quorum }) })
 	background.Go(func() { s.repeat(ctx, 3*timing.Tick, "cannot update the clusters' engines", s.upgrader.Tend) })
-	background.Go(func() { c.watchLeadership(ctx, func() roster.View { return s.state().View }, &s.mover.History) })
+	background.Go(func() { c.WatchLeadership(ctx) })
 	background.Go(func() { s.mover.ReportSuspects(ctx) })
 	background.Go(func() { s.mover.ReviewSuspects(ctx) })
 	background.Go(func() { s.mover.WatchBucketRoute(ctx) })
@@ -244,10 +248,6 @@ func (s *supervisor) repeat(ctx context.Context, every time.Duration, failure st
 }
 
 func (s *supervisor) state() home.State { return *s.saved.Load() }
-
-func (s *supervisor) coordinator() coordinator {
-	return coordinator{self: s.self, local: s.local, peers: s.peers, hints: s.hints, events: s.mover.Events, log: s.log, newer: &s.newer, fitness: s.mover.Fitness, checked: &s.checked}
-}
 
 // update changes the state, on disk first.
 func (s *supervisor) update(change func(*home.State)) error {

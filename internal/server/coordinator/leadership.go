@@ -1,4 +1,4 @@
-package server
+package coordinator
 
 import (
 	"context"
@@ -16,9 +16,9 @@ import (
 	"github.com/redoubtdb/redoubt/internal/server/timing"
 )
 
-// resign passes etcd's leadership to the fittest healthy voter, if this machine has it and there is one.
-func (c coordinator) resign(ctx context.Context) error {
-	if !etcdstate.Leads(ctx, c.local) {
+// Resign passes etcd's leadership to the fittest healthy voter, if this machine has it and there is one.
+func (c Coordinator) Resign(ctx context.Context) error {
+	if !etcdstate.Leads(ctx, c.Local) {
 		return nil
 	}
 	s, err := c.survey(ctx)
@@ -29,37 +29,37 @@ func (c coordinator) resign(ctx context.Context) error {
 }
 
 // isLeader is like etcdstate.Leads, but takes the member's word for it, and so works while etcd is slow.
-func (c coordinator) isLeader(ctx context.Context) bool {
+func (c Coordinator) isLeader(ctx context.Context) bool {
 	ctx, cancel := context.WithTimeout(ctx, timing.EtcdTimeout)
 	defer cancel()
-	return c.local.IsLeader(ctx)
+	return c.Local.IsLeader(ctx)
 }
 
 // leadershipFacts compares this machine with the other voters that are eligible.
-func (c coordinator) leadershipFacts(ctx context.Context, v roster.View, eligible func(roster.Machine) bool) rolemove.Facts {
-	others := slices.DeleteFunc(v.With(roster.Voter), func(m roster.Machine) bool { return m.ID == c.self.ID || !eligible(m) })
-	return rolemove.Facts{Role: rolemove.EtcdLeader, Compare: rolemove.SlowerDisk, Others: mover.AskFitness(ctx, c.peers, others), Holder: c.fitness()}
+func (c Coordinator) leadershipFacts(ctx context.Context, v roster.View, eligible func(roster.Machine) bool) rolemove.Facts {
+	others := slices.DeleteFunc(v.With(roster.Voter), func(m roster.Machine) bool { return m.ID == c.Self.ID || !eligible(m) })
+	return rolemove.Facts{Role: rolemove.EtcdLeader, Compare: rolemove.SlowerDisk, Others: mover.AskFitness(ctx, c.Peers, others), Holder: c.Fitness()}
 }
 
-func (c coordinator) moveLeader(ctx context.Context, v roster.View, to string, timeout time.Duration) error {
+func (c Coordinator) moveLeader(ctx context.Context, v roster.View, to string, timeout time.Duration) error {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	m, _ := v.ByName(to)
 	next, _ := v.MemberOf(m)
-	_, err := c.local.MoveLeader(ctx, next.ID)
+	_, err := c.Local.MoveLeader(ctx, next.ID)
 	return err
 }
 
-// watchLeadership hands etcd's leadership over whenever this machine is unfit for it, until ctx ends. Only the leader
+// WatchLeadership hands etcd's leadership over whenever this machine is unfit for it, until ctx ends. Only the leader
 // can do that, and one that hangs altogether loses an election instead. A slow leader makes requests time out, so
 // this uses the saved view, and does not wait for a quorum or take the roster's lock.
-func (c coordinator) watchLeadership(ctx context.Context, saved func() roster.View, history *mover.History) {
+func (c Coordinator) WatchLeadership(ctx context.Context) {
 	for cadence.Sleep(ctx, timing.Tick/2) == nil {
-		if !c.fitness().SlowDisk() {
+		if !c.Fitness().SlowDisk() {
 			continue
 		}
 		// Each of these requests can wait for a commit to the slow disk.
-		v, held := saved(), false
+		v, held := c.State().View, false
 		var lock sync.WaitGroup
 		lock.Go(func() { held = v.Recovering || c.locked(ctx) })
 		leader := c.isLeader(ctx)
@@ -69,27 +69,27 @@ func (c coordinator) watchLeadership(ctx context.Context, saved func() roster.Vi
 		facts := c.leadershipFacts(ctx, v, func(m roster.Machine) bool { return !m.Removing && !m.Moving })
 		facts.Held = held
 		if d := rolemove.Decide(facts); d != (rolemove.Decision{}) {
-			c.stepDown(ctx, v, d, history)
+			c.stepDown(ctx, v, d)
 		}
 	}
 }
 
 // locked reports whether another voter may be about to restart, pause or leave. No answer is no hold, because the
 // slow disk may be its cause.
-func (c coordinator) locked(ctx context.Context) bool {
+func (c Coordinator) locked(ctx context.Context) bool {
 	ctx, cancel := context.WithTimeout(ctx, timing.Tick)
 	defer cancel()
-	locked, err := roster.Locked(ctx, c.local.Client)
+	locked, err := roster.Locked(ctx, c.Local.Client)
 	return err == nil && locked
 }
 
-func (c coordinator) stepDown(ctx context.Context, v roster.View, d rolemove.Decision, history *mover.History) {
+func (c Coordinator) stepDown(ctx context.Context, v roster.View, d rolemove.Decision) {
 	// A slow member also takes long to learn that its request has succeeded.
 	err := c.moveLeader(ctx, v, d.To, timing.ChangeTimeout)
-	history.Add(rolemove.Attempt{Move: d.Move, Failed: err != nil})
+	c.History.Add(rolemove.Attempt{Move: d.Move, Failed: err != nil})
 	if err != nil {
-		c.log.Warn("cannot hand etcd's leadership over", "to", d.To, "evidence", d.Evidence, "err", err)
+		c.Log.Warn("cannot hand etcd's leadership over", "to", d.To, "evidence", d.Evidence, "err", err)
 		return
 	}
-	c.events.Announce(ctx, c.self, wire.Warning, "EtcdLeaderMoved", fmt.Sprintf("moved etcd's leadership from %s to %s, because %s", d.From, d.To, d.Evidence))
+	c.Events.Announce(ctx, c.Self, wire.Warning, "EtcdLeaderMoved", fmt.Sprintf("moved etcd's leadership from %s to %s, because %s", d.From, d.To, d.Evidence))
 }

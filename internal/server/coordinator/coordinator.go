@@ -1,4 +1,4 @@
-package server
+package coordinator
 
 import (
 	"context"
@@ -16,6 +16,7 @@ import (
 	"github.com/redoubtdb/redoubt/control/wire"
 	"github.com/redoubtdb/redoubt/internal/server/etcdstate"
 	"github.com/redoubtdb/redoubt/internal/server/founding"
+	"github.com/redoubtdb/redoubt/internal/server/home"
 	"github.com/redoubtdb/redoubt/internal/server/login"
 	"github.com/redoubtdb/redoubt/internal/server/member"
 	"github.com/redoubtdb/redoubt/internal/server/mover"
@@ -28,39 +29,46 @@ import (
 // defragTimeout bounds a defragmentation.
 const defragTimeout = 5 * time.Minute
 
-// coordinator does the work on etcd that only one machine may do at a time. Apart from events, it talks only to the local member.
-type coordinator struct {
-	self   roster.Machine
-	local  member.Local
-	peers  peer.Client
-	hints  *founding.HintCache
-	events mover.Events
-	log    *slog.Logger
-	newer  *atomic.Pointer[roster.View] // see supervisor
+// Coordinator does the work on etcd that only one machine may do at a time.
+type Coordinator struct {
+	Dir     home.Dir
+	Self    roster.Machine
+	Local   member.Local
+	Peers   peer.Client
+	Bucket  founding.Bucket
+	Hints   *founding.HintCache
+	Clock   *member.Clock
+	Events  mover.Events
+	History *mover.History
+	Log     *slog.Logger
 
-	fitness func() rolemove.Report // of this machine
-	checked *atomic.Pointer[etcdstate.LastCheck]
+	State   func() home.State
+	Status  func() *roster.Status
+	Fitness func() rolemove.Report // of this machine
+	Checked *atomic.Pointer[etcdstate.LastCheck]
+	// Newer receives the view of a later generation, if a survey finds one while this one still has a quorum.
+	Newer *atomic.Pointer[roster.View]
 }
 
-func (c coordinator) survey(ctx context.Context) (roster.Survey, error) {
-	v, err := etcdstate.ReadView(ctx, c.local.Client)
+func (c Coordinator) survey(ctx context.Context) (roster.Survey, error) {
+	v, err := etcdstate.ReadView(ctx, c.Local.Client)
 	if err != nil {
 		return roster.Survey{}, err
 	}
-	s, _ := c.peers.Survey(ctx, v)
+	s, _ := c.Peers.Survey(ctx, v)
 	for _, other := range s.Statuses {
 		if other.Quorum && other.View.Generation > v.Generation {
-			c.newer.Store(&other.View)
+			c.Newer.Store(&other.View)
 			return s, errors.New("a forced recovery has replaced this etcd")
 		}
 	}
 	return s, nil
 }
 
-// memberChanger returns a task that calls changeMembers, unless the last check and a survey show no need.
-func (c coordinator) memberChanger(survey func(context.Context, roster.View) roster.Survey) func(context.Context) error {
+// MemberChanger returns a task that calls changeMembers, unless the last check and a survey show no need.
+func (c Coordinator) MemberChanger() func(context.Context) error {
 	return func(ctx context.Context) error {
-		if c.checked.Load().MembersAreSettled(ctx, survey) {
+		if c.Checked.Load().MembersAreSettled(ctx, c.surveyOthers) {
 			return nil
 		}
 		return c.changeMembers(ctx)
@@ -68,8 +76,8 @@ func (c coordinator) memberChanger(survey func(context.Context, roster.View) ros
 }
 
 // changeMembers takes the next step of roster.Plan, if this machine is etcd's leader.
-func (c coordinator) changeMembers(ctx context.Context) error {
-	if !etcdstate.Leads(ctx, c.local) {
+func (c Coordinator) changeMembers(ctx context.Context) error {
+	if !etcdstate.Leads(ctx, c.Local) {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, timing.ChangeTimeout)
@@ -79,39 +87,39 @@ func (c coordinator) changeMembers(ctx context.Context) error {
 	if err != nil || step == (roster.Step{}) {
 		return err
 	}
-	if step.Machine.ID == c.self.ID {
-		return c.resign(ctx)
+	if step.Machine.ID == c.Self.ID {
+		return c.Resign(ctx)
 	}
-	unlock, err := roster.Lock(ctx, c.local.Client, "a change of etcd's members")
+	unlock, err := roster.Lock(ctx, c.Local.Client, "a change of etcd's members")
 	if err != nil {
 		return err
 	}
 	defer unlock()
-	if now, err := etcdstate.ReadView(ctx, c.local.Client); err != nil || !now.Same(s.View) {
+	if now, err := etcdstate.ReadView(ctx, c.Local.Client); err != nil || !now.Same(s.View) {
 		return err
 	}
 	switch target, _ := s.MemberOf(step.Machine); step.Action {
 	case roster.AddLearner:
-		_, err = c.local.MemberAddAsLearner(ctx, []string{step.Machine.RaftURL()})
+		_, err = c.Local.MemberAddAsLearner(ctx, []string{step.Machine.RaftURL()})
 	case roster.Promote:
 		// From now on, a copy of a sole voter's data would be a second quorum.
 		if len(s.With(roster.Voter)) == 1 {
-			err = c.hints.Beat(ctx, s.View, c.self)
+			err = c.Hints.Beat(ctx, s.View, c.Self)
 		}
 		if err == nil {
-			_, err = c.local.MemberPromote(ctx, target.ID)
+			_, err = c.Local.MemberPromote(ctx, target.ID)
 		}
 	case roster.RemoveMember:
-		_, err = c.local.MemberRemove(ctx, target.ID)
+		_, err = c.Local.MemberRemove(ctx, target.ID)
 	case roster.Forget:
-		err = forget(ctx, c.local.Client, step.Machine)
+		err = forget(ctx, c.Local.Client, step.Machine)
 	}
 	if err != nil {
 		return fmt.Errorf("%s %s: %w", step.Action, step.Machine.Name, err)
 	}
-	c.log.Info("changed the membership", "action", step.Action, "server", step.Machine.Name)
+	c.Log.Info("changed the membership", "action", step.Action, "server", step.Machine.Name)
 	if old := step.Machine; step.Action == roster.RemoveMember && s.Role(old) == roster.Voter && s.Healthy(old) {
-		c.events.Announce(ctx, old, wire.Normal, "VoteMoved", describeVoteMove(s.View, old))
+		c.Events.Announce(ctx, old, wire.Normal, "VoteMoved", describeVoteMove(s.View, old))
 	}
 	return nil
 }
@@ -134,26 +142,26 @@ func forget(ctx context.Context, etcd *clientv3.Client, m roster.Machine) error 
 	return roster.FinishRemoval(ctx, etcd, m)
 }
 
-// spaceReclaimer returns a task that defragments the local member when that is due, and lets a full etcd accept
+// SpaceReclaimer returns a task that defragments the local member when that is due, and lets a full etcd accept
 // writes again.
-func (c coordinator) spaceReclaimer() func(context.Context) error {
+func (c Coordinator) SpaceReclaimer() func(context.Context) error {
 	var next time.Time
 	return func(ctx context.Context) error {
-		if c.checked.Load().SpaceIsFine() {
+		if c.Checked.Load().SpaceIsFine() {
 			return nil
 		}
 		ctx, cancel := context.WithTimeout(ctx, defragTimeout)
 		defer cancel()
-		switch h, err := etcdstate.MemberHealth(ctx, c.local); {
+		switch h, err := etcdstate.MemberHealth(ctx, c.Local); {
 		case err != nil || h.Learner: // the supervisor reports the first, and etcd allows a learner no maintenance
 		case h.Full && h.HasRoom():
-			c.log.Info("etcd has room again")
-			return c.local.Disarm(ctx)
+			c.Log.Info("etcd has room again")
+			return c.Local.Disarm(ctx)
 		case h.Full && time.Now().After(next):
 			// Without writes, there is no lock, and InUse is stale. So try, for at most a tenth of the time.
 			began := time.Now()
 			defer func() { next = began.Add(10 * time.Since(began)) }()
-			return c.local.Shrink(ctx)
+			return c.Local.Shrink(ctx)
 		case !h.Full && h.Fragmented():
 			return c.defragment(ctx)
 		}
@@ -162,73 +170,62 @@ func (c coordinator) spaceReclaimer() func(context.Context) error {
 }
 
 // defragment pauses the local member, if the quorum can do without it.
-func (c coordinator) defragment(ctx context.Context) error {
-	unlock, err := roster.Lock(ctx, c.local.Client, "the defragmentation of "+c.self.Name)
+func (c Coordinator) defragment(ctx context.Context) error {
+	unlock, err := roster.Lock(ctx, c.Local.Client, "the defragmentation of "+c.Self.Name)
 	if err != nil {
 		return err
 	}
 	defer unlock()
-	if s, err := c.survey(ctx); err != nil || s.CheckRestart(c.self) != nil {
+	if s, err := c.survey(ctx); err != nil || s.CheckRestart(c.Self) != nil {
 		return err
 	}
-	if err := c.resign(ctx); err != nil {
+	if err := c.Resign(ctx); err != nil {
 		return err
 	}
-	c.log.Info("defragmenting the etcd member")
-	return c.local.Shrink(ctx)
+	c.Log.Info("defragmenting the etcd member")
+	return c.Local.Shrink(ctx)
 }
 
-// heartbeat returns a task with which etcd's leader keeps the bucket's heartbeat and list of machines current.
+// Heartbeat returns a task with which etcd's leader keeps the bucket's heartbeat and list of machines current.
 // report is told the result of each write, and nil while another machine leads.
-func (c coordinator) heartbeat(report func(error)) func(context.Context) error {
+func (c Coordinator) Heartbeat(report func(error)) func(context.Context) error {
 	var saved roster.View
 	var last time.Time
 	return func(ctx context.Context) error {
-		known := c.checked.Load()
+		known := c.Checked.Load()
 		if known.Recent() && known.Health.Leader && known.View.Same(saved) && time.Since(last) < founding.HeartbeatEvery {
 			return nil
 		}
-		if known.Follows() || !etcdstate.Leads(ctx, c.local) {
+		if known.Follows() || !etcdstate.Leads(ctx, c.Local) {
 			saved = roster.View{}
-			c.hints.Yield()
+			c.Hints.Yield()
 			report(nil)
 			return nil
 		}
-		v, err := etcdstate.ReadView(ctx, c.local.Client)
+		v, err := etcdstate.ReadView(ctx, c.Local.Client)
 		if err != nil || v.Same(saved) && time.Since(last) < founding.HeartbeatEvery {
 			return err
 		}
 		ctx, cancel := context.WithTimeout(ctx, founding.HeartbeatEvery)
 		defer cancel()
 		began := time.Now()
-		if err = c.hints.Beat(ctx, v, c.self); err == nil && !slices.Equal(v.Machines, saved.Machines) {
-			err = c.hints.Bucket.SaveMachines(ctx, v.Machines)
+		if err = c.Hints.Beat(ctx, v, c.Self); err == nil && !slices.Equal(v.Machines, saved.Machines) {
+			err = c.Hints.Bucket.SaveMachines(ctx, v.Machines)
 		}
 		if report(err); err == nil {
 			saved, last = v, began.Add(-timing.Tick/2) // so that the next one does not just miss its tick
-			err = roster.RecordHeartbeat(ctx, c.local.Client, began)
+			err = roster.RecordHeartbeat(ctx, c.Local.Client, began)
 		}
 		return err
 	}
 }
 
-// keepRecords stores what a recovery and a rebuild need again, after the bucket was emptied.
-func (s *supervisor) keepRecords(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, recordsEvery)
-	defer cancel()
-	if s.newer.Load() != nil || !etcdstate.Leads(ctx, s.local) {
-		return nil
+// surveyOthers is the survey of peer.Client, without a request to this machine.
+func (c Coordinator) surveyOthers(ctx context.Context, v roster.View) roster.Survey {
+	others := slices.DeleteFunc(slices.Clone(v.Machines), func(m roster.Machine) bool { return m.ID == c.Self.ID })
+	found, _ := c.Peers.Survey(ctx, roster.View{Machines: others})
+	if found.View = v; len(others) < len(v.Machines) {
+		found.Statuses[c.Self.ID] = *c.Status()
 	}
-	secrets, err := s.dir.Secrets()
-	if err != nil {
-		return err
-	}
-	restored, err := founding.RestoreRecords(ctx, s.bucket, s.state(), secrets)
-	if restored {
-		s.log.Warn("the bucket had lost the installation's record, which was stored again")
-	}
-	return err
+	return found
 }
-
-// recordsEvery is how often etcd's leader checks that the bucket still has the installation's record.
-const recordsEvery = time.Minute
