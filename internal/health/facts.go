@@ -4,7 +4,7 @@
 // metrics all show its result. A report that is missing or old gives an unknown state, never a healthy one. No
 // failover, removal or recovery depends on the result.
 //
-// [Gather] reads the clusters' facts from etcd and the nodes, and never from object storage. Package machine adds those
+// [Gather] reads the clusters' facts from etcd and the nodes, and never from object storage. Package checkup adds those
 // of the machines, and publishes the result under /redoubt-server/health, where the control planes read it. Package
 // doctor adds an [Examination], and prints the result of [Explain].
 package health

@@ -1,15 +1,22 @@
-// Package server is `redoubt server`: it sets up a machine, and supervises an etcd member, a control plane and an
-// agent, each a child process of the same program. Nodes and the relay belong to the agent, and outlive all of them.
+// Package server is the supervisor of `redoubt server`. It keeps one machine in the state that the roster asks for: its
+// files, and an etcd member, a control plane and an agent, each a child process of the same program. Nodes and the
+// relay belong to the agent, and outlive all of them.
 //
-// [Setup] founds or joins an installation, [Run] is the supervisor, and [Installation] has the operator's commands.
-// Each supervisor manages its own etcd member. The one on etcd's leader also changes the membership and upgrades
-// clusters. The decisions are pure functions in package roster.
+// Start with schedule.go, which lists everything that runs on a server and when. [Run] needs a directory that package
+// setup has prepared. The operator's commands are in package operator, and reach a supervisor through package peer.
 //
-// # Revisions
+// The supervisor alone saves the machine's state and starts or stops its processes, under one lock. The parts that
+// watch and decide are packages of their own, which parts.go connects:
 //
-// The shared settings and secrets change in numbered revisions (home.Amendments). A supervisor claims the number in
-// the bucket and saves the revision, and the others fetch it from a machine that has it. The operator's command then
-// restarts what cannot reload it. A rotation takes its next step only once every machine runs with the previous one.
+//	coordinator  maintains etcd: its members, its leadership, its space and its heartbeat
+//	mover        takes primaries and relays' ports away from an unfit machine
+//	vitals       measures this machine
+//	checkup      gathers the facts of the installation's health
+//	clockvote    checks the wall clock
+//	revisions    changes and follows the shared settings
+//	rollout      upgrades the clusters
+//
+// Their main decisions are pure functions in packages roster, rolemove, relayguard and health.
 //
 // # Guarantees
 //

@@ -17,9 +17,7 @@ import (
 
 	"github.com/redoubtdb/redoubt/control/agent"
 	"github.com/redoubtdb/redoubt/control/wire"
-	"github.com/redoubtdb/redoubt/internal/base/backoff"
 	"github.com/redoubtdb/redoubt/internal/base/wallclock"
-	"github.com/redoubtdb/redoubt/internal/cadence"
 	"github.com/redoubtdb/redoubt/internal/crypto/pki"
 	"github.com/redoubtdb/redoubt/internal/etcd/etcdwatch"
 	"github.com/redoubtdb/redoubt/internal/health/probe"
@@ -89,8 +87,8 @@ type supervisor struct {
 	started time.Time
 	exit    context.CancelCauseFunc
 
-	witnesses clockvote.Witnesses
-
+	// The parts that watch and decide. See assemble.
+	witnesses   clockvote.Witnesses
 	writer      revisions.Writer
 	follower    *revisions.Follower
 	preflight   revisions.Preflight
@@ -182,69 +180,16 @@ func (s *supervisor) run(ctx context.Context) error {
 		return err
 	}
 	defer stopListening()
+
 	var background sync.WaitGroup
-	c := s.coordinator
-	background.Go(func() { s.repeat(ctx, timing.Tick/2, "cannot change etcd's members yet", c.MemberChanger()) })
-	background.Go(func() { s.repeat(ctx, 2*timing.Tick, "cannot reclaim space in etcd", c.SpaceReclaimer()) })
-	background.Go(func() {
-		s.repeat(ctx, timing.Tick, "cannot write the heartbeat to the bucket", c.Heartbeat(s.meter.NoteHeartbeat))
-	})
-	background.Go(func() { s.repeat(ctx, 2*timing.Tick, "cannot record the age of etcd's data", c.ExchangeClocks) })
-	background.Go(func() {
-		s.repeat(ctx, coordinator.RecordsEvery, "cannot check the installation's record", c.KeepRecords)
-	})
-	background.Go(func() { s.hints.Run(ctx, s.state(), func() bool { return s.status.Load().Quorum }) })
-	background.Go(func() { s.repeat(ctx, 3*timing.Tick, "cannot update the clusters' engines", s.upgrader.Tend) })
-	background.Go(func() { c.WatchLeadership(ctx) })
-	background.Go(func() { s.mover.ReportSuspects(ctx) })
-	background.Go(func() { s.mover.ReviewSuspects(ctx) })
-	background.Go(func() { s.mover.WatchBucketRoute(ctx) })
-	serving := func() bool { return s.status.Load().Serving != 0 }
-	guard := s.mover.RelayGuard()
-	background.Go(func() { guard.Run(ctx) })
-	background.Go(func() {
-		recovering := func() bool { return s.state().View.Recovering }
-		s.meter.Prober.Run(ctx, probe.Config{Etcd: s.etcd, Address: s.self.Address, Paused: recovering, Metrics: s.cfg.ProbeMetrics, ClosedPort: guard.ProbeAddr})
-	})
-	background.Go(func() { s.meter.WatchMachine(ctx, s.dir, s.recentHealth, serving) })
-	background.Go(func() { s.meter.WatchChildren(ctx, s.dir) })
-	background.Go(func() { s.meter.WatchLifecycle(ctx, s.bucket) })
-	background.Go(func() { s.meter.BucketClock.Follow(ctx, s.witnesses.Bucket) })
-	background.Go(func() { s.meter.WatchBucket(ctx, s.readBucket) })
-	background.Go(func() { s.monitor.Run(ctx) })
-	background.Go(func() { s.witnesses.Watch(ctx, s.log) })
-	background.Go(func() { s.finishRestart(ctx) })
-	background.Go(func() { s.follower.Run(ctx) })
+	s.startLoops(ctx, &background)
 	s.services.tokens = etcdwatch.NewFlag(ctx, s.etcd, login.TokensPrefix)
 	defer s.services.tokens.Close()
-	for pause := timing.FastTick; backoff.Sleep(ctx, pause) == nil; {
-		var status roster.Status
-		s.mu.Lock()
-		problem := s.check(ctx, &status)
-		if ctx.Err() == nil {
-			s.publish(status, problem)
-		}
-		s.mu.Unlock()
-		if pause = cadence.Until(timing.Tick); problem != nil {
-			pause = timing.FastTick
-		}
-	}
+	s.checkLoop(ctx)
+
+	// The loops end first, so that none moves a role while the shutdown hands it over.
 	background.Wait()
 	return s.shutDown(context.WithoutCancel(ctx), context.Cause(ctx))
-}
-
-// repeat runs a task while etcd has a quorum, and logs each new error.
-func (s *supervisor) repeat(ctx context.Context, every time.Duration, failure string, task func(context.Context) error) {
-	for logged := (loggedErrors{}); cadence.Sleep(ctx, every) == nil; {
-		if !s.status.Load().Quorum {
-			continue
-		}
-		if err := task(ctx); err == nil {
-			clear(logged)
-		} else if ctx.Err() == nil && logged.add(err, time.Now()) {
-			s.log.Warn(failure, "err", err)
-		}
-	}
 }
 
 func (s *supervisor) state() home.State { return *s.saved.Load() }

@@ -42,7 +42,7 @@ func openAudit(cmd *cobra.Command, dir home.Dir, state home.State, log *slog.Log
 	return audit.New(audit.Options{Source: source, Logger: log}, audit.Stream(auditlog.Stderr, cmd.ErrOrStderr()))
 }
 
-// mirrorStores returns machine.Config.MirrorStore.
+// mirrorStores returns server.Config.MirrorStore.
 func mirrorStores(state home.State) func(string) (s3segments.Config, error) {
 	return func(name string) (s3segments.Config, error) {
 		file, err := controlSettings(state)
@@ -54,7 +54,7 @@ func mirrorStores(state home.State) func(string) (s3segments.Config, error) {
 	}
 }
 
-// peerStores returns machine.Config.PeerStores. A mistake in the file must not stop the agent, and openAudit reports it.
+// peerStores returns server.Config.PeerStores. A mistake in the file must not stop the agent, and openAudit reports it.
 func peerStores(controlConfig string) []string {
 	file, err := componentcmd.ReadControlFile(controlConfig)
 	if err != nil {

@@ -14,7 +14,7 @@ import (
 	"github.com/redoubtdb/redoubt/s3segments"
 )
 
-// optionsTrial returns machine.Config.TryOptions. It tries only what changes, so that an outage of the other region
+// optionsTrial returns server.Config.TryOptions. It tries only what changes, so that an outage of the other region
 // blocks nothing else.
 func optionsTrial(dir home.Dir) func(context.Context, home.State, peer.OptionsTrial) error {
 	return func(ctx context.Context, state home.State, trial peer.OptionsTrial) error {
