@@ -90,6 +90,7 @@ func (s *supervisor) tendMember(current *roster.View, status *roster.Status) err
 	if err != nil {
 		return err
 	}
+	// Members of a replaced etcd could form a second quorum among themselves.
 	if s.replaced(s.state().View.Generation) {
 		s.member.Stop()
 		return nil
@@ -99,6 +100,7 @@ func (s *supervisor) tendMember(current *roster.View, status *roster.Status) err
 		return err
 	}
 	args := []string{"server", "etcd", "--dir", string(s.dir), "--log-level", s.cfg.LogLevel, "--log-format", s.cfg.LogFormat}
+
 	switch roster.DutyOf(s.self, status.HasData, s.state().MemberID, current) {
 	case roster.Idle:
 		s.member.Stop()
@@ -106,6 +108,7 @@ func (s *supervisor) tendMember(current *roster.View, status *roster.Status) err
 		s.member.Ensure(args)
 	case roster.ReportLoss:
 		s.member.Stop()
+		// Only etcd's leader changes the members. It reads this from the status, and replaces the member.
 		own, _ := current.MemberOf(s.self)
 		status.Lost = own.ID
 	case roster.Discard:

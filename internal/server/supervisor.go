@@ -248,25 +248,31 @@ func (s *supervisor) renew(all bool) error {
 
 // check brings the machine one step closer to the roster. It returns why the machine is not ready.
 func (s *supervisor) check(ctx context.Context, status *roster.Status) error {
+	// A problem with a file is reported, but stops no process: the other machines may need this one's vote.
 	files := cmp.Or(s.renew(false), home.PlaceKey(s.state().Shared.Key, s.secrets.MasterKey), s.revision.credentials.Update(s.secrets))
+	// A member that ran on an old copy of its data could vote twice in a term, so nothing starts before this check.
 	if !s.vetted.Load() {
 		if err := s.vet(ctx); err != nil {
 			return cmp.Or(files, err)
 		}
 	}
+
 	current, noView := s.refresh(ctx)
 	if ctx.Err() != nil {
 		return ctx.Err()
 	}
 	status.Quorum = current != nil
 	etcd := cmp.Or(s.tendMember(current, status), noView)
+	// Without a quorum, the services stay as they are. A recovery may need the memory of the nodes.
 	if current == nil {
 		return cmp.Or(files, etcd)
 	}
 	etcd = cmp.Or(etcd, s.checkMember(ctx, *current, status))
+
 	if self, _ := current.ByID(s.self.ID); self.Removing {
 		return cmp.Or(s.leave(ctx), errors.New("being removed"))
 	}
+	// cmp.Or evaluates all its arguments, so each step runs, and the first problem is the one that is reported.
 	return cmp.Or(files, etcd, s.finishMove(), s.replaceRelay(), s.services.tend(ctx, s.state()), s.checkStore(ctx), s.dir.MarkOriginal())
 }
 

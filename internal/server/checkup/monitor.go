@@ -43,6 +43,7 @@ func (m Monitor) Run(ctx context.Context) {
 	defer c.Release()
 	var last wire.Health
 	for backoff.Sleep(ctx, healthEvery) == nil {
+		// One check asks every machine and node, so the servers share the leader's.
 		var h wire.Health
 		if m.Status().Quorum && (!serving() || m.Checked().Follows() || !etcdstate.Leads(ctx, m.Local)) {
 			h = published(ctx, m.Etcd)
@@ -65,6 +66,7 @@ func (m Monitor) checkHealth(ctx context.Context, c *Checkup, last wire.Health) 
 		facts.Follow(last)
 	}
 	h := health.Derive(facts)
+	// A result without the clusters must not replace a complete one.
 	if facts.Fleet != nil && m.Status().Quorum {
 		ctx, cancel := context.WithTimeout(ctx, timing.EtcdTimeout)
 		defer cancel()

@@ -82,22 +82,27 @@ func (c Coordinator) changeMembers(ctx context.Context) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, timing.ChangeTimeout)
 	defer cancel()
+
 	s, err := c.survey(ctx)
 	step := roster.Plan(s)
 	if err != nil || step == (roster.Step{}) {
 		return err
 	}
+	// Removing the leader would pause writes for an election. The next leader derives the same step.
 	if step.Machine.ID == c.Self.ID {
 		return c.Resign(ctx)
 	}
+
 	unlock, err := roster.Lock(ctx, c.Local.Client, "a change of etcd's members")
 	if err != nil {
 		return err
 	}
 	defer unlock()
+	// The survey was made without the lock, so its step holds only if the view has not changed since.
 	if now, err := etcdstate.ReadView(ctx, c.Local.Client); err != nil || !now.Same(s.View) {
 		return err
 	}
+
 	switch target, _ := s.MemberOf(step.Machine); step.Action {
 	case roster.AddLearner:
 		_, err = c.Local.MemberAddAsLearner(ctx, []string{step.Machine.RaftURL()})
@@ -176,6 +181,7 @@ func (c Coordinator) defragment(ctx context.Context) error {
 		return err
 	}
 	defer unlock()
+	// The member answers nothing meanwhile, so the rule for a restart applies, and it must not be the leader.
 	if s, err := c.survey(ctx); err != nil || s.CheckRestart(c.Self) != nil {
 		return err
 	}

@@ -55,9 +55,11 @@ func (c Coordinator) moveLeader(ctx context.Context, v roster.View, to string, t
 // this uses the saved view, and does not wait for a quorum or take the roster's lock.
 func (c Coordinator) WatchLeadership(ctx context.Context) {
 	for cadence.Sleep(ctx, timing.Tick/2) == nil {
+		// Its own measurement costs no request, so a healthy installation sends none.
 		if !c.Fitness().SlowDisk() {
 			continue
 		}
+
 		// Each of these requests can wait for a commit to the slow disk.
 		v, held := c.State().View, false
 		var lock sync.WaitGroup
@@ -66,6 +68,8 @@ func (c Coordinator) WatchLeadership(ctx context.Context) {
 		if lock.Wait(); !leader {
 			continue
 		}
+
+		// A voter that leaves or changes its address would soon have to hand over again.
 		facts := c.leadershipFacts(ctx, v, func(m roster.Machine) bool { return !m.Removing && !m.Moving })
 		facts.Held = held
 		if d := rolemove.Decide(facts); d != (rolemove.Decision{}) {

@@ -49,18 +49,24 @@ func (mv *Mover) bucketRoute() bucketRoute {
 func (b bucketRoute) watch(ctx context.Context) {
 	var lastLost time.Time
 	for lost := 0; backoff.Sleep(ctx, timing.MeasureEvery) == nil; {
+		// The control plane returns only after a pause, so that a route that flaps does not interrupt jobs each time.
 		if (b.held() || time.Since(lastLost) > rejoinAfter) && b.withdrawn.Swap(nil) != nil {
 			b.log.Info("this machine's control plane may lead and run jobs again")
 		}
+
+		// A trial makes every machine read the bucket, so it needs a reason.
 		var reports []rolemove.Report
 		if !b.held() && b.inDoubt() {
 			reports = b.trial(ctx, nil)
 		}
 		f := rolemove.Among(reports, rolemove.ControlPlane(b.self), b.self, rolemove.LostBucket)
+		// In an outage of the bucket itself, no other machine would do better.
 		if !f.Unfit() {
 			lost = 0
 			continue
 		}
+
+		// Clients wait for a primary, so the complaint goes out at once. The control plane waits for lostTrials.
 		lost, lastLost = lost+1, time.Now()
 		b.complain(ctx)
 		if d := rolemove.Decide(f); d.Evidence != "" && lost >= lostTrials && b.withdrawn.CompareAndSwap(nil, &d.Evidence) {

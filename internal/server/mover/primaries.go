@@ -33,17 +33,21 @@ func (r primaryReview) run(ctx context.Context) error {
 	if err != nil || epoch == 0 {
 		return err
 	}
+
 	d, successor := rolemove.DecidePrimary(f)
 	r.history.noteStay(f.Primary.ID, rolemove.ExplainStay(f))
+	// Every machine with a replica reviews, and only the chosen one acts, so they need no lock.
 	if d.To != r.self {
 		return nil
 	}
+
 	next, err := r.failOver(ctx, f.Primary, successor, epoch)
 	if err != nil {
 		r.history.Add(rolemove.Attempt{Move: d.Move, Failed: true})
 		r.log.Warn("a primary has not handed over", "node", f.Primary.ID, "to", successor, "evidence", d.Evidence, "err", err)
 		return nil
 	}
+	// The election may have chosen another replica than the one that was asked for.
 	d.To = next.Machine
 	r.history.Add(rolemove.Attempt{Move: d.Move})
 	r.announce(ctx, d.From, fmt.Sprintf("moved the primary of %v from %s to %s, because %s", r.shard, d.From, d.To, d.Evidence))
@@ -63,10 +67,12 @@ func (r primaryReview) gather(ctx context.Context) (_ rolemove.ShardFacts, epoch
 		ports = append(ports, n.Port())
 	}
 	reports := r.trial(ctx, ports)
+	// The trial takes seconds. If the term has changed meanwhile, its evidence is about a former primary.
 	f, still, err := r.read(ctx)
 	if still != epoch {
 		return f, 0, err
 	}
+	// A busy log keeps growing, so a replica has caught up if it has what was written before the trial.
 	f.Tail, f.Reports, f.Held = before.Tail, reports, r.held(ctx)
 	return f, epoch, nil
 }

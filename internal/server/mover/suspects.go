@@ -125,6 +125,7 @@ func (mv *Mover) reviewOf(shard rolemove.Shard, machineOf map[string]string) pri
 		self: mv.Self.Name, shard: shard, fence: etcdfence.Open(mv.Etcd, shard.Cluster, shard.Number, etcdfence.Options{}),
 		machineOf: machineOf, history: &mv.History, log: mv.Log, trial: mv.tryEverywhere,
 		held: func(ctx context.Context) bool {
+			// No answer counts as a hold, because a failover needs etcd anyway.
 			locked, err := roster.Locked(ctx, mv.Etcd)
 			return locked || err != nil || mv.State().View.Recovering
 		},
