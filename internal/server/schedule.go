@@ -75,7 +75,7 @@ func (s *supervisor) startLoops(ctx context.Context, loops *sync.WaitGroup) {
 	always(s.mover.ReviewSuspects)
 	// Every 3 s, while the bucket is in doubt: if only this machine lacks it, give up its roles (rolemove.Decide).
 	always(s.mover.WatchBucketRoute)
-	// Every second: restart a frozen relay, and close a port whose primary only other relays reach.
+	// Every second: restart a frozen relay, and close a port whose primary only other relays reach (relayguard.Ports).
 	guard := s.mover.RelayGuard()
 	always(guard.Run)
 

@@ -38,7 +38,8 @@ func (c Coordinator) isLeader(ctx context.Context) bool {
 // leadershipFacts compares this machine with the other voters that are eligible.
 func (c Coordinator) leadershipFacts(ctx context.Context, v roster.View, eligible func(roster.Machine) bool) rolemove.Facts {
 	others := slices.DeleteFunc(v.With(roster.Voter), func(m roster.Machine) bool { return m.ID == c.Self.ID || !eligible(m) })
-	return rolemove.Facts{Role: rolemove.EtcdLeader, Compare: rolemove.SlowerDisk, Others: mover.AskFitness(ctx, c.Peers, others), Holder: c.Fitness()}
+	reports := mover.AskFitness(ctx, c.Peers, others) // first, because it can take a second, in which its own report would age
+	return rolemove.OfEtcdLeader(c.Fitness(), reports)
 }
 
 func (c Coordinator) moveLeader(ctx context.Context, v roster.View, to string, timeout time.Duration) error {

@@ -59,7 +59,7 @@ func (b bucketRoute) watch(ctx context.Context) {
 		if !b.held() && b.inDoubt() {
 			reports = b.trial(ctx, nil)
 		}
-		f := rolemove.Among(reports, rolemove.ControlPlane(b.self), b.self, rolemove.LostBucket)
+		f := rolemove.OfControlPlane(b.self, reports)
 		// In an outage of the bucket itself, no other machine would do better.
 		if !f.Unfit() {
 			lost = 0

@@ -68,3 +68,25 @@ func (c cutOff) followedBy(own probe.Result, others map[string]probe.Result) cut
 	}
 	return c
 }
+
+// Ports are the verdicts on one relay's ports, by cluster. The zero value is that of a relay that works.
+type Ports map[string]cutOff
+
+// FollowedBy returns the verdicts after one more check, and the clusters whose port is to be closed. It calls reports,
+// for the probes of the other machines by name, only while one of its own fails.
+func (p Ports) FollowedBy(own *probe.Report, reports func() map[string]*probe.Report) (ports Ports, cut []string) {
+	ports = Ports{}
+	for name, c := range own.Clusters {
+		if !p[name].suspects(c.Endpoint) {
+			continue
+		}
+		others := map[string]probe.Result{}
+		for machine, r := range reports() {
+			others[machine] = r.Clusters[name].Endpoint
+		}
+		if ports[name] = p[name].followedBy(c.Endpoint, others); ports[name].evidence != "" {
+			cut = append(cut, name)
+		}
+	}
+	return ports, cut
+}

@@ -56,7 +56,7 @@ type Guard struct {
 	probes atomic.Pointer[map[string]string] // see ProbeAddr
 
 	// Only Run uses these.
-	ports    map[string]cutOff // by cluster
+	ports    Ports
 	closed   map[string]string // the last receipt
 	still    stillness
 	restarts []time.Time
@@ -115,23 +115,10 @@ func (g *Guard) check(ctx context.Context) {
 }
 
 // compare returns the clusters whose port is to be closed. It asks the other machines only while a probe fails.
-func (g *Guard) compare(ctx context.Context, own *probe.Report) (cut []string) {
+func (g *Guard) compare(ctx context.Context, own *probe.Report) []string {
 	ctx, cancel := context.WithTimeout(ctx, checkEvery)
 	defer cancel()
-	reports := sync.OnceValue(func() map[string]*probe.Report { return g.cfg.Others(ctx) })
-	ports := map[string]cutOff{}
-	for name, c := range own.Clusters {
-		if !g.ports[name].suspects(c.Endpoint) {
-			continue
-		}
-		others := map[string]probe.Result{}
-		for machine, r := range reports() {
-			others[machine] = r.Clusters[name].Endpoint
-		}
-		if ports[name] = g.ports[name].followedBy(c.Endpoint, others); ports[name].evidence != "" {
-			cut = append(cut, name)
-		}
-	}
+	ports, cut := g.ports.FollowedBy(own, sync.OnceValue(func() map[string]*probe.Report { return g.cfg.Others(ctx) }))
 	g.ports = ports
 	return cut
 }

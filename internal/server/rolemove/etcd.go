@@ -11,6 +11,11 @@ import (
 // useful: they are a quorum, which commits without the slow disk.
 const EtcdLeader Role = "etcd-leader"
 
+// OfEtcdLeader returns the facts of etcd's leadership, from the reports of the leader and of the voters that could follow it.
+func OfEtcdLeader(leader Report, others []Report) Facts {
+	return Facts{Role: EtcdLeader, Compare: SlowerDisk, Holder: leader, Others: others}
+}
+
 // maxSyncsAge is a little more than the time between two measurements.
 const maxSyncsAge = 4 * time.Second
 

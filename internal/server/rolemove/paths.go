@@ -23,6 +23,11 @@ type Paths struct {
 // ControlPlane is one machine's part in the control plane: it may lead, and runs jobs. Its comparison is [LostBucket].
 func ControlPlane(machine string) Role { return Role("control-plane/" + machine) }
 
+// OfControlPlane returns the facts of that role from a trial on all machines.
+func OfControlPlane(machine string, reports []Report) Facts {
+	return Among(reports, ControlPlane(machine), machine, LostBucket)
+}
+
 // LostBucket is the Comparison of two machines' access to the bucket.
 func LostBucket(machine, other Report) string {
 	if machine.Bucket != Fails || other.Bucket != Works {
