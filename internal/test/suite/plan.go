@@ -101,6 +101,7 @@ var plan = []rule{
 	// simulations, whose nodes run with the race detector in the tests of package node.
 	{pkg: "internal/test/sim", tests: "TestSimulation|TestShardedSimulation|TestSimulationWithTinyBudgets|TestBusyQueueLosesNoJobInFailovers", kind: compute, inCore: true},
 	{pkg: "internal/test/sim", kind: compute},
+	{pkg: "internal/test/faultpairs", kind: compute, inCore: true},
 	{pkg: "internal/test/placement", kind: compute},
 	{pkg: "internal/test/gigabytes", kind: compute},
 	{pkg: "internal/test/s3usage", kind: compute},
