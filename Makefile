@@ -1,6 +1,6 @@
 # Everything a contributor runs; `make` alone lists it.
 .DEFAULT_GOAL := help
-.PHONY: help tools build check vulncheck test ci test-all test-changed thresholds quick soak leaks scale operator migration faults crashes failover pauses reconnects hostile compat frameworks fuzz bench performance kube aws stores dist test-dist test-hosts test-arm64 walk clean
+.PHONY: help tools build check vulncheck test ci test-all test-changed stress thresholds quick soak leaks scale operator migration faults crashes failover pauses reconnects hostile compat frameworks fuzz bench performance kube aws stores dist test-dist test-hosts test-arm64 walk clean
 
 # Options of the targets below.
 N ?= $(if $(filter compat,$(MAKECMDGOALS)),1000,200)
@@ -14,8 +14,8 @@ flag = $(if $($(2)),-$(1) $($(2)))
 
 # These build as a release does; internal/base/timerslack works only without cgo. As a prerequisite of ci or test-all,
 # test inherits the settings, so that nothing is compiled twice and the build cache serves every clone.
-build ci test-all test-changed thresholds bench performance faults crashes failover reconnects soak leaks scale operator migration aws stores test-dist: export CGO_ENABLED = 0
-build ci test-all test-changed thresholds bench performance faults crashes failover reconnects soak leaks scale operator migration aws stores test-dist: export GOFLAGS += -trimpath
+build ci test-all test-changed stress thresholds bench performance faults crashes failover reconnects soak leaks scale operator migration aws stores test-dist: export CGO_ENABLED = 0
+build ci test-all test-changed stress thresholds bench performance faults crashes failover reconnects soak leaks scale operator migration aws stores test-dist: export GOFLAGS += -trimpath
 
 help: ## this list
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-12s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -44,6 +44,9 @@ test-all: test ## make ci with every version, round and fault campaign
 
 test-changed: ## the long tests of the features that a change touches (BASE=main; ARGS=-n lists them)
 	@scripts/test changed $(call flag,base,BASE) $(ARGS)
+
+stress: ## the tests that a change adds or edits, many times next to a CPU load (BASE=main ROUNDS=20 LOAD=threads ONLY=regexp; ARGS=-n lists them)
+	@scripts/test stress $(call flag,base,BASE) $(call flag,rounds,ROUNDS) $(call flag,load,LOAD) $(if $(ONLY),-run '$(value ONLY)') $(ARGS)
 
 quick: ## the tests that start no other program
 	@scripts/test quick

@@ -2,6 +2,7 @@ package main
 
 import (
 	"fmt"
+	"go/ast"
 	"os/exec"
 	"path"
 	"regexp"
@@ -19,16 +20,62 @@ func changeSince(dir, base string) (change, error) {
 		{"diff", "-z", "--name-only", "--no-renames", "--merge-base", "--end-of-options", base, "--"},
 		{"ls-files", "-z", "--others", "--exclude-standard"},
 	} {
-		var stderr strings.Builder
-		cmd := exec.Command("git", args...)
-		cmd.Dir, cmd.Stderr = dir, &stderr
-		out, err := cmd.Output()
+		out, err := runGit(dir, args...)
 		if err != nil {
-			return nil, fmt.Errorf("list the changes since %q: %w: %s", base, err, strings.TrimSpace(stderr.String()))
+			return nil, fmt.Errorf("list the changes since %q: %w", base, err)
 		}
-		c = append(c, strings.FieldsFunc(string(out), func(r rune) bool { return r == 0 })...)
+		c = append(c, splitPaths(out)...)
 	}
 	return c, nil
+}
+
+// oldTestCode returns the text of the declarations that the changed test files had at the merge base with a commit.
+func oldTestCode(dir, base string) (map[string]bool, error) {
+	commit, err := runGit(dir, "merge-base", "--end-of-options", base, "HEAD")
+	if err != nil {
+		return nil, err
+	}
+	commit = strings.TrimSpace(commit)
+	files, err := runGit(dir, "diff", "-z", "--name-only", "--no-renames", "--diff-filter=MD", commit, "--", "*_test.go")
+	if err != nil {
+		return nil, err
+	}
+
+	code := map[string]bool{}
+	for _, file := range splitPaths(files) {
+		text, err := runGit(dir, "show", commit+":"+file)
+		if err != nil {
+			return nil, err
+		}
+		// If the file did not parse, all of its tests count as new.
+		_ = eachDeclaration(file, text, func(s snippet, _ ast.Node) { code[s.text] = true })
+	}
+	return code, nil
+}
+
+// readChange notes what the tier needs to know about the change since a commit.
+func (s *suite) readChange(base string) (err error) {
+	s.change, err = changeSince(s.dir, base)
+	if err == nil && s.tier == stress {
+		s.oldCode, err = oldTestCode(s.dir, base)
+	}
+	return err
+}
+
+func runGit(dir string, args ...string) (string, error) {
+	var stderr strings.Builder
+	cmd := exec.Command("git", args...)
+	cmd.Dir, cmd.Stderr = dir, &stderr
+	out, err := cmd.Output()
+	if err != nil {
+		return "", fmt.Errorf("git %s: %w: %s", args[0], err, strings.TrimSpace(stderr.String()))
+	}
+	return string(out), nil
+}
+
+// splitPaths splits what git prints with -z.
+func splitPaths(out string) []string {
+	return strings.FieldsFunc(out, func(r rune) bool { return r == 0 })
 }
 
 // touches reports whether a file has changed whose path begins with source, or matches it. Tests do not count.
@@ -52,10 +99,25 @@ func (c change) reason(features []feature, pkg string, t test) string {
 	switch {
 	case c.touches(pkg + "/"):
 		return "its package"
-	case slices.ContainsFunc(t.files, func(file string) bool { return slices.Contains(c, path.Join(pkg, file)) }):
+	case slices.ContainsFunc(t.code, func(s snippet) bool { return slices.Contains(c, path.Join(pkg, s.file)) }):
 		return "its source"
 	case slices.Contains(c, "go.mod"):
 		return "dependencies"
+	}
+	return ""
+}
+
+// edits says which of the test's code the change adds or edits. It is empty if none. Code that has only moved,
+// even to another package, is in oldCode.
+func (c change) edits(oldCode map[string]bool, pkg string, t test) string {
+	for _, s := range t.code {
+		if oldCode[s.text] || !slices.Contains(c, path.Join(pkg, s.file)) {
+			continue
+		}
+		if s.name == t.name {
+			return "its source"
+		}
+		return "uses " + s.name
 	}
 	return ""
 }

@@ -81,7 +81,7 @@ func TestOnlyKnownHelpersMarkTests(t *testing.T) {
 
 func TestWhatAChangeSelects(t *testing.T) {
 	features := []feature{{name: "regions", sources: "region/ node/*.go", tests: "standby"}}
-	long := test{name: "TestStandby", file: "a_test.go", uses: []string{"Exhaustive"}, files: []string{"a_test.go", "helper_test.go"}}
+	long := test{name: "TestStandby", file: "a_test.go", uses: []string{"Exhaustive"}, code: []snippet{{file: "a_test.go"}, {file: "helper_test.go"}}}
 	for file, want := range map[string]string{
 		"region/pair/pair.go": "regions", "node/node.go": "regions", "e2e/testdata/app.js": "its package",
 		"e2e/helper_test.go": "its source", "go.mod": "dependencies",

@@ -54,6 +54,7 @@ type job struct {
 	picked      []string // the tests that run names, in a tier that picks them
 	broken      bool     // built with the deliberately broken variants
 	checkptr    bool     // the plan has a rule for the package that checks memory
+	stressed    bool     // competes with the suite's CPU load on equal terms
 	members     []job    // of a batch
 }
 
@@ -121,6 +122,10 @@ func (j job) slots() int {
 	return slotsPerCPU - 1
 }
 
+// ownSession reports whether the job leaves the suite's session. With autogroups, Linux divides CPU time evenly among
+// sessions. A job then cannot be starved by one with many busy processes, and neither can its low-priority children.
+func (j job) ownSession() bool { return j.kind != compute && !j.stressed }
+
 // name identifies the job's tests and their build.
 func (j job) name() string {
 	if j.script != nil || j.members != nil {
@@ -147,7 +152,7 @@ func (j job) name() string {
 // command returns the job's command line.
 func (j job) command() []string {
 	var args []string
-	if j.kind == compute {
+	if j.kind == compute && !j.stressed {
 		args = []string{"nice", "-n", "7"}
 	}
 	if j.script != nil {

@@ -3,6 +3,7 @@
 //
 //	suite quick|core|ci|all [-after-core] [packages]
 //	suite changed -base COMMIT [-n] [packages]
+//	suite stress [-base COMMIT | -run REGEXP] [-rounds N] [-load THREADS] [-n] [packages]
 //	suite thresholds [-n] [packages]
 //
 // It builds every program first, so that no test competes with such a build. It then runs one job for each
@@ -13,7 +14,8 @@
 // test at its full length. With -after-core, ci does not repeat what the last run of core has passed.
 //
 // The tier changed runs the long tests of the features that a change touches, as listed in features.go. The tier
-// thresholds runs the tests with a threshold on a measurement, one package at a time. With -n, both only list them.
+// stress repeats the tests whose code a change adds or edits, next to a CPU load. The tier thresholds runs the tests
+// with a threshold on a measurement, one package at a time. With -n, these three only list their tests.
 //
 // With package patterns, the static checks and the required tests are left out, and tests build their own programs.
 package main
@@ -25,6 +27,7 @@ import (
 	"fmt"
 	"os"
 	"os/signal"
+	"regexp"
 	"runtime"
 	"slices"
 	"syscall"
@@ -43,26 +46,38 @@ func main() {
 }
 
 func run(args []string) (err error) {
-	if len(args) == 0 || !slices.Contains([]tier{quick, core, ci, all, changed, thresholds}, tier(args[0])) {
-		return errors.New("usage: suite quick|core|ci|all|changed|thresholds [flags] [packages]")
+	if len(args) == 0 || !slices.Contains([]tier{quick, core, ci, all, changed, stress, thresholds}, tier(args[0])) {
+		return errors.New("usage: suite quick|core|ci|all|changed|stress|thresholds [flags] [packages]")
 	}
 	s := &suite{dir: ".", tier: tier(args[0]), plan: plan, cpus: runtime.GOMAXPROCS(0), out: os.Stdout}
 	flags := flag.NewFlagSet("suite", flag.ExitOnError)
 	afterCore := flags.Bool("after-core", false, "in the tier ci, do not repeat the tests that passed in "+recordFile(core))
-	base := flags.String("base", "main", "in the tier changed, the commit that the change is based on")
+	base := flags.String("base", "main", "in the tiers changed and stress, the commit that the change is based on")
 	if s.tier.picks() {
 		flags.BoolVar(&s.dryRun, "n", false, "list the tests without running them")
 	}
+	if s.tier == stress {
+		flags.Func("run", "stress the tests whose names match this `regexp`, instead of those of the change", func(pattern string) (err error) {
+			s.only, err = regexp.Compile(pattern)
+			return err
+		})
+		flags.IntVar(&s.rounds, "rounds", 20, "how often each test runs")
+		threads := flags.Uint("load", 2*uint(s.cpus), "busy `threads` next to the tests")
+		s.startLoad = func() func() { return burnCPU(int(*threads)) }
+	}
 	if err := flags.Parse(args[1:]); err != nil {
 		return err
+	}
+	if s.tier == stress && s.rounds < 1 {
+		return errors.New("-rounds must be at least 1")
 	}
 	if *afterCore && s.tier == ci {
 		if s.earlier, err = readRecords(recordFile(core)); err != nil {
 			return err
 		}
 	}
-	if s.tier == changed {
-		if s.change, err = changeSince(s.dir, *base); err != nil {
+	if s.tier == changed || s.tier == stress && s.only == nil {
+		if err := s.readChange(*base); err != nil {
 			return err
 		}
 	}
@@ -81,7 +96,7 @@ func run(args []string) (err error) {
 // requiredIn returns the tests that a run of the whole module must pass.
 func requiredIn(t tier) ([]requirement, error) {
 	switch t {
-	case quick, changed, thresholds:
+	case quick, changed, stress, thresholds:
 		return nil, nil
 	case core:
 		return coreTests, nil

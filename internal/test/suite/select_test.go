@@ -53,7 +53,7 @@ type skipRecorder struct {
 func (r *skipRecorder) Skip(...any) { r.skipped = true }
 
 func TestSkipsArePredictedExactly(t *testing.T) {
-	for tier, value := range map[tier]tier{quick: quick, core: core, ci: ci, thresholds: thresholds, all: "", changed: ""} {
+	for tier, value := range map[tier]tier{quick: quick, core: core, ci: ci, thresholds: thresholds, all: "", changed: "", stress: ""} {
 		t.Setenv(testenv.TierVar, string(value))
 		for name, mark := range testenv.Skips {
 			r := &skipRecorder{T: t}

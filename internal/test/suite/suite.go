@@ -9,6 +9,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -30,8 +31,14 @@ type suite struct {
 	earlier  []record // of tests that are not repeated
 	required []requirement
 	cpus     int
-	change   change // in the tier changed
+	change   change // in the tiers changed and stress
 	dryRun   bool   // only list the tests that the tier picks
+
+	// In the tier stress.
+	oldCode   map[string]bool // the declarations that the changed test files had before
+	only      *regexp.Regexp  // picks tests by name instead
+	rounds    int
+	startLoad func() (stop func())
 
 	raceEnv, plainEnv []string            // the two build configurations
 	module            string              // its import path
@@ -52,8 +59,7 @@ type result struct {
 	inBatch   bool // its batch has the CPU time, and the time of the build
 }
 
-// run builds, and runs the jobs in two queues, one for compute jobs and one for those that mostly wait,
-// and then those that run alone. A failure does not stop later jobs.
+// run builds, runs the jobs and reports. A failure does not stop later jobs.
 func (s *suite) run(ctx context.Context, patterns []string) error {
 	if err := s.setEnvironments(); err != nil {
 		return err
@@ -82,16 +88,13 @@ func (s *suite) run(ctx context.Context, patterns []string) error {
 	fmt.Fprintln(s.out, "== building, which takes minutes with an empty cache")
 	s.queue(ctx, slices.Concat(compileJobs(jobs, s.imports), programs), 1)
 
+	if s.tier == stress {
+		return s.stress(ctx, jobs)
+	}
+
 	jobs = batched(jobs, s.plan)
 	fmt.Fprintf(s.out, "== running %d jobs; %s will have their times\n", len(jobs), recordFile(s.tier))
-	of := func(kinds ...kind) []job {
-		return slices.DeleteFunc(slices.Clone(jobs), func(j job) bool { return !slices.Contains(kinds, j.kind) })
-	}
-	var wg sync.WaitGroup
-	wg.Go(func() { s.queue(ctx, of(compute), s.cpus*slotsPerCPU) })
-	s.queue(ctx, of(concurrent, servers, cluster, installation), s.cpus*slotsPerCPU)
-	wg.Wait()
-	s.queue(ctx, of(alone), 1)
+	s.schedule(ctx, jobs)
 	records := recordsOf(s.results)
 	return errors.Join(
 		context.Cause(ctx),
@@ -101,12 +104,40 @@ func (s *suite) run(ctx context.Context, patterns []string) error {
 	)
 }
 
+// schedule runs the jobs in two queues, one for compute jobs and one for those that mostly wait,
+// and then those that run alone.
+func (s *suite) schedule(ctx context.Context, jobs []job) {
+	of := func(kinds ...kind) []job {
+		return slices.DeleteFunc(slices.Clone(jobs), func(j job) bool { return !slices.Contains(kinds, j.kind) })
+	}
+	stopLoad := func() {}
+	if s.startLoad != nil {
+		stopLoad = s.startLoad()
+	}
+
+	var wg sync.WaitGroup
+	wg.Go(func() { s.queue(ctx, of(compute), s.cpus*slotsPerCPU) })
+	s.queue(ctx, of(concurrent, servers, cluster, installation), s.cpus*slotsPerCPU)
+	wg.Wait()
+
+	// These tests are promised an idle machine, so a failure under load would mean nothing.
+	stopLoad()
+	s.queue(ctx, of(alone), 1)
+}
+
 // pick reports whether a tier that picks its tests runs this one, and prints why.
 func (s *suite) pick(pkg string, t test) bool {
 	var reason string
-	if s.tier == changed {
+	switch {
+	case s.only != nil:
+		if s.only.MatchString(t.name) {
+			reason = "its name"
+		}
+	case s.tier == stress:
+		reason = s.change.edits(s.oldCode, pkg, t)
+	case s.tier == changed:
 		reason = s.change.reason(features, pkg, t)
-	} else if t.hasThreshold() {
+	case t.hasThreshold():
 		reason = "a threshold"
 	}
 	if reason != "" {
@@ -122,7 +153,7 @@ func (s *suite) setEnvironments() error {
 		return fmt.Errorf("go env: %w", err)
 	}
 	env := slices.DeleteFunc(os.Environ(), func(entry string) bool { return strings.HasPrefix(entry, testenv.TierVar+"=") })
-	if s.tier != all && s.tier != changed {
+	if !s.tier.full() {
 		env = append(env, testenv.TierVar+"="+string(s.tier))
 	}
 	// Property tests get a fixed seed. The caller's comes later, and so has precedence.
@@ -176,9 +207,7 @@ func (s *suite) queue(ctx context.Context, jobs []job, capacity int) {
 func (s *suite) execute(ctx context.Context, j job) []result {
 	args := j.command()
 	cmd := exec.CommandContext(ctx, args[0], args[1:]...)
-	// With autogroups, Linux divides CPU time evenly among sessions. A job then cannot be starved by one with
-	// many busy processes, and neither can its low-priority children. The compute jobs share the suite's session.
-	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: j.kind != compute, Setpgid: j.kind == compute}
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: j.ownSession(), Setpgid: !j.ownSession()}
 	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGINT) }
 	cmd.Dir, cmd.Env = s.dir, s.plainEnv
 	if j.race {

@@ -24,12 +24,8 @@ func ran(t *testing.T) {
 }
 `
 
-// runSample runs the suite on a module of these files and returns the tests that ran.
-func runSample(t *testing.T, s *suite, files map[string]string) (ran []string, output string, err error) {
+func writeFiles(t *testing.T, dir string, files map[string]string) {
 	t.Helper()
-	testenv.NeedsPrograms(t)
-	dir := t.TempDir()
-	files["go.mod"], files["ran"] = "module sample\ngo 1.26\n", ""
 	for name, text := range files {
 		path := filepath.Join(dir, name)
 		if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
@@ -39,6 +35,15 @@ func runSample(t *testing.T, s *suite, files map[string]string) (ran []string, o
 			t.Fatal(err)
 		}
 	}
+}
+
+// runSample runs the suite on a module of these files and returns the tests that ran.
+func runSample(t *testing.T, s *suite, files map[string]string) (ran []string, output string, err error) {
+	t.Helper()
+	testenv.NeedsPrograms(t)
+	dir := t.TempDir()
+	files["go.mod"], files["ran"] = "module sample\ngo 1.26\n", ""
+	writeFiles(t, dir, files)
 	var out strings.Builder
 	s.dir, s.cpus, s.out = dir, 1, &out
 	err = s.run(t.Context(), []string{"./..."})

@@ -17,11 +17,15 @@ const (
 	all   tier = "all"             // make test-all, after core
 
 	changed    tier = "changed"              // make test-changed
+	stress     tier = "stress"               // make stress
 	thresholds tier = testenv.ThresholdsTier // make thresholds
 )
 
 // picks reports whether the tier runs only single tests.
-func (t tier) picks() bool { return t == changed || t == thresholds }
+func (t tier) picks() bool { return t == changed || t == stress || t == thresholds }
+
+// full reports whether no test is shortened or left to a later tier.
+func (t tier) full() bool { return t == all || t == changed || t == stress }
 
 // skips reports whether the test's first statement skips it in this tier.
 func (t tier) skips(test test) bool {
@@ -59,7 +63,8 @@ func (t tier) configure(jobs []job) []job {
 	for i := range jobs {
 		j := &jobs[i]
 		j.short = t.basic() || t == ci
-		j.race = j.kind == concurrent && (t == all || t == ci && !j.raceLater)
+		j.race = j.kind == concurrent && (t == all || (t == ci || t == stress) && !j.raceLater)
+		j.stressed = t == stress
 		if j.race && j.raceAlone {
 			j.kind = alone
 		}
