@@ -12,7 +12,7 @@ ARGS ?=
 # flag NAME,VARIABLE is -NAME with the variable's value, if it has one.
 flag = $(if $($(2)),-$(1) $($(2)))
 
-# These build as a release does; internal/base/timerslack works only without cgo. As a prerequisite of ci or test-all,
+# These build as a release does; internal/base/timerslack works only without cgo. As a prerequisite of ci,
 # test inherits the settings, so that nothing is compiled twice and the build cache serves every clone.
 build ci test-all test-changed stress thresholds bench performance faults crashes failover reconnects soak leaks scale operator migration aws stores test-dist: export CGO_ENABLED = 0
 build ci test-all test-changed stress thresholds bench performance faults crashes failover reconnects soak leaks scale operator migration aws stores test-dist: export GOFLAGS += -trimpath
@@ -39,8 +39,9 @@ test: ## every package's quick tests, the simulation and a failover; needs Go, g
 ci: test ## make test, then linters, the race detector, broken variants, Terraform, Helm, packages, browser and clients
 	@scripts/test ci -after-core
 
-test-all: test ## make ci with every version, round and fault campaign
-	@scripts/test all
+test-all: ## make ci with every version, round and fault campaign; continues an interrupted run of the same tree
+	@scripts/test core -resume
+	@scripts/test all -resume
 
 test-changed: ## the long tests of the features that a change touches (BASE=main; ARGS=-n lists them)
 	@scripts/test changed $(call flag,base,BASE) $(ARGS)

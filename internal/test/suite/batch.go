@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 )
 
 // batchSize keeps batches short enough for the jobs of a queue to end at about the same time.
@@ -59,7 +58,7 @@ func splitBatch(members []job, module string, events []byte) []result {
 		}
 		own[i].Write(line)
 		if e.Test == "" && e.ends() {
-			results[i].wall = time.Duration(e.Elapsed * float64(time.Second))
+			results[i].wall = seconds(e.Elapsed)
 			if e.Action != "fail" { // a package without tests in this build is skipped
 				results[i].err = nil
 			}

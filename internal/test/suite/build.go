@@ -8,7 +8,7 @@ import (
 
 // buildJob returns a step that runs the go command before the tests.
 func buildJob(title string, race bool, args ...string) job {
-	return job{rule: rule{kind: alone}, title: title, race: race, script: append([]string{"env", testenv.CompilerGC, "go"}, args...)}
+	return job{rule: rule{kind: alone}, title: title, builds: true, race: race, script: append([]string{"env", testenv.CompilerGC, "go"}, args...)}
 }
 
 // compileJobs returns the steps that compile what the jobs import. Jobs that run at once would each compile it.

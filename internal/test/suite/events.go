@@ -9,6 +9,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 )
 
 // An event is a line of go test -json.
@@ -24,6 +25,7 @@ func (e event) ends() bool { return e.Action == "pass" || e.Action == "fail" || 
 type outcome struct {
 	ended  map[string]testResult // the top-level tests
 	output string                // of the build, the package, and the tests that failed or never ended
+	failed bool                  // a test, a subtest or the package has failed
 }
 
 // A testResult says how a top-level test ended.
@@ -58,10 +60,12 @@ func readEvents(r io.Reader) outcome {
 			kept.Write(line)
 		case e.Test == "":
 			kept.WriteString(e.Output)
+			o.failed = o.failed || e.Action == "fail"
 		case e.Action == "output":
 			running[e.Test] = append(running[e.Test], e.Output)
 		case e.ends():
 			if e.Action == "fail" {
+				o.failed = true
 				kept.WriteString(processLogsFirst(strings.Join(running[e.Test], "")))
 			}
 			o.noteEnd(e.Test, e.Action, e.Elapsed)
@@ -79,6 +83,28 @@ func readEvents(r io.Reader) outcome {
 	}
 	o.output = kept.String()
 	return o
+}
+
+// A transcript collects a job's output until it is frozen.
+type transcript struct {
+	mu     sync.Mutex
+	text   []byte
+	frozen bool
+}
+
+func (t *transcript) Write(p []byte) (int, error) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if !t.frozen {
+		t.text = append(t.text, p...)
+	}
+	return len(p), nil
+}
+
+func (t *transcript) freeze() {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.frozen = true
 }
 
 // processLog matches what package testenv prints for each process of a failed test.

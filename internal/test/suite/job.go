@@ -48,6 +48,7 @@ type rule struct {
 type job struct {
 	rule
 	script      []string // the command of a build step or a static check
+	builds      bool     // it is a build step
 	title       string   // replaces a long command in reports
 	race, short bool     // go test's flags of these names
 	run, skip   string   // go test's flags of these names

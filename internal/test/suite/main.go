@@ -1,7 +1,7 @@
 // Command suite runs the tests of `make quick`, `make test`, `make ci` and `make test-all`. scripts/test installs
 // the tools and starts it:
 //
-//	suite quick|core|ci|all [-after-core] [packages]
+//	suite quick|core|ci|all [-after-core] [-resume] [packages]
 //	suite changed -base COMMIT [-n] [packages]
 //	suite stress [-base COMMIT | -run REGEXP] [-rounds N] [-load THREADS] [-n] [packages]
 //	suite thresholds [-n] [packages]
@@ -12,6 +12,9 @@
 //
 // The tiers ci and all add the static checks, the race detector and the broken variants. Only all runs every
 // test at its full length. With -after-core, ci does not repeat what the last run of core has passed.
+//
+// With -resume, the result of each job is saved in bin/results as it ends, under a checksum of the work tree. A later
+// run on the same tree takes over these results, including the failures, and runs only the other jobs.
 //
 // The tier changed runs the long tests of the features that a change touches, as listed in features.go. The tier
 // stress repeats the tests whose code a change adds or edits, next to a CPU load. The tier thresholds runs the tests
@@ -55,6 +58,8 @@ func run(args []string) (err error) {
 	base := flags.String("base", "main", "in the tiers changed and stress, the commit that the change is based on")
 	if s.tier.picks() {
 		flags.BoolVar(&s.dryRun, "n", false, "list the tests without running them")
+	} else {
+		flags.BoolVar(&s.resume, "resume", false, "save the result of each job, and run none that has one for this tree")
 	}
 	if s.tier == stress {
 		flags.Func("run", "stress the tests whose names match this `regexp`, instead of those of the change", func(pattern string) (err error) {

@@ -7,6 +7,8 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+
+	"github.com/redoubtdb/redoubt/internal/base/atomicfile"
 )
 
 // A record is what is kept of a job or a build step. A batch has one with its CPU time, and one for each package.
@@ -17,6 +19,7 @@ type record struct {
 	Seconds    float64               `json:"seconds"`
 	CPUSeconds float64               `json:"cpu_seconds"`
 	Tests      map[string]testResult `json:"tests,omitempty"`
+	Output     string                `json:"output,omitempty"` // of a job that failed
 }
 
 // completeTests returns the tests that passed without skipping a subtest.
@@ -29,7 +32,12 @@ func (r record) completeTests() []string {
 func recordsOf(results []result) []record {
 	var records []record
 	for _, r := range slowestFirst(results) {
-		records = append(records, record{r.name(), r.pkg, r.err != nil, r.wall.Seconds(), r.cpu.Seconds(), r.ended})
+		saved := record{Job: r.name(), Package: r.pkg, Seconds: r.wall.Seconds(), CPUSeconds: r.cpu.Seconds(), Tests: r.ended}
+		if r.err != nil {
+			saved.Failed = true
+			saved.Output = fmt.Sprintf("%s%v\n", r.output, r.err)
+		}
+		records = append(records, saved)
 	}
 	return records
 }
@@ -45,7 +53,7 @@ func writeRecords(path string, records []record) error {
 	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
 		return err
 	}
-	return os.WriteFile(path, text, 0o644)
+	return atomicfile.Write(path, text, 0o644)
 }
 
 func readRecords(path string) ([]record, error) {

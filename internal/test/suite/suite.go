@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -32,6 +33,7 @@ type suite struct {
 	required []requirement
 	cpus     int
 	change   change // in the tiers changed and stress
+	resume   bool   // keep a journal, and continue it
 	dryRun   bool   // only list the tests that the tier picks
 
 	// In the tier stress.
@@ -45,24 +47,33 @@ type suite struct {
 	imports           map[string][]string // of each package and its tests
 	tests             map[string][]test   // of each package
 
-	mu      sync.Mutex // guards out and results while jobs run
+	mu      sync.Mutex // guards the fields below while jobs run
 	out     io.Writer
 	results []result
+	journal *journal // nil without resume
 }
 
 // A result is a finished job.
 type result struct {
 	job
 	outcome
-	wall, cpu time.Duration
-	err       error
-	inBatch   bool // its batch has the CPU time, and the time of the build
+	wall, cpu   time.Duration
+	err         error
+	inBatch     bool // its batch has the CPU time, and the time of the build
+	interrupted bool // it was stopped before anything had failed, so err is no verdict on the tree
 }
 
 // run builds, runs the jobs and reports. A failure does not stop later jobs.
 func (s *suite) run(ctx context.Context, patterns []string) error {
 	if err := s.setEnvironments(); err != nil {
 		return err
+	}
+	if s.resume {
+		journal, err := openJournal(s.dir, s.tier, s.plainEnv)
+		if err != nil {
+			return err
+		}
+		s.journal = journal
 	}
 	pkgs, err := s.findPackages(patterns)
 	if err != nil {
@@ -85,6 +96,9 @@ func (s *suite) run(ctx context.Context, patterns []string) error {
 		}
 	}
 	jobs, s.results = withoutIdle(jobs, s.tests, s.tier)
+	if s.resume {
+		jobs = s.withoutDone(jobs)
+	}
 	fmt.Fprintln(s.out, "== building, which takes minutes with an empty cache")
 	s.queue(ctx, slices.Concat(compileJobs(jobs, s.imports), programs), 1)
 
@@ -96,12 +110,25 @@ func (s *suite) run(ctx context.Context, patterns []string) error {
 	fmt.Fprintf(s.out, "== running %d jobs; %s will have their times\n", len(jobs), recordFile(s.tier))
 	s.schedule(ctx, jobs)
 	records := recordsOf(s.results)
-	return errors.Join(
-		context.Cause(ctx),
-		report(s.out, s.results),
-		checkRequired(s.required, slices.Concat(s.earlier, records)),
-		writeRecords(filepath.Join(s.dir, recordFile(s.tier)), records),
-	)
+	err = errors.Join(report(s.out, s.results), writeRecords(filepath.Join(s.dir, recordFile(s.tier)), records))
+	if ctx.Err() != nil {
+		// A list of the required tests that have yet to run would only bury the failures.
+		return errors.Join(context.Cause(ctx), err)
+	}
+	return errors.Join(err, checkRequired(s.required, slices.Concat(s.earlier, records)))
+}
+
+// withoutDone removes the jobs that the journal has, and takes over their results.
+func (s *suite) withoutDone(jobs []job) []job {
+	rest, done := s.journal.split(jobs)
+	fmt.Fprintf(s.out, "== %s has the results of %d of %d jobs; delete it to start again\n", s.journal.path, len(done), len(jobs))
+	for _, r := range done {
+		if r.err != nil {
+			r.print(s.out)
+		}
+	}
+	s.results = append(s.results, done...)
+	return rest
 }
 
 // schedule runs the jobs in two queues, one for compute jobs and one for those that mostly wait,
@@ -192,15 +219,31 @@ func (s *suite) queue(ctx context.Context, jobs []job, capacity int) {
 			for range need {
 				<-slots
 			}
-			s.mu.Lock()
-			defer s.mu.Unlock()
-			s.results = append(s.results, results...)
-			for _, r := range results {
-				r.print(s.out)
-			}
+			s.collect(ctx, results)
 		})
 	}
 	wg.Wait()
+}
+
+// collect prints and keeps the results of a job that has ended.
+func (s *suite) collect(ctx context.Context, results []result) {
+	// A job that was killed while the run continues stays, so that the run fails.
+	if ctx.Err() != nil {
+		results = slices.DeleteFunc(results, func(r result) bool { return r.interrupted })
+	}
+
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.results = append(s.results, results...)
+	for _, r := range results {
+		r.print(s.out)
+	}
+	if s.journal == nil {
+		return
+	}
+	if err := s.journal.add(results); err != nil {
+		fmt.Fprintf(s.out, "     this result is not saved for a later run: %v\n", err)
+	}
 }
 
 // execute returns the results of the job's members, if it is a batch, and then its own.
@@ -208,22 +251,36 @@ func (s *suite) execute(ctx context.Context, j job) []result {
 	args := j.command()
 	cmd := exec.CommandContext(ctx, args[0], args[1:]...)
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: j.ownSession(), Setpgid: !j.ownSession()}
-	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGINT) }
+	var events transcript
+	cmd.Stdout, cmd.Stderr = &events, &events
+	cmd.Cancel = func() error {
+		events.freeze() // the signal makes tests fail, for example by stopping their servers
+		return syscall.Kill(-cmd.Process.Pid, syscall.SIGINT)
+	}
 	cmd.Dir, cmd.Env = s.dir, s.plainEnv
 	if j.race {
 		cmd.Env = s.raceEnv
 	}
+
 	start := time.Now()
-	events, err := cmd.CombinedOutput()
-	r := result{job: j, wall: time.Since(start), err: err}
-	if cmd.ProcessState != nil {
-		r.cpu = cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime()
+	err := cmd.Run()
+	own := result{job: j, wall: time.Since(start), err: err}
+	stopped := ctx.Err() != nil
+	if state := cmd.ProcessState; state != nil {
+		own.cpu = state.UserTime() + state.SystemTime()
+		stopped = stopped || !state.Exited() // a shutdown can reach the job before the suite
 	}
+
+	var results []result
 	if j.members != nil {
-		return append(splitBatch(j.members, s.module, events), r)
+		results = splitBatch(j.members, s.module, events.text)
+	} else {
+		own.outcome = readEvents(bytes.NewReader(events.text))
+		own.err = cmp.Or(err, own.checkSelection(j))
 	}
-	if r.outcome = readEvents(bytes.NewReader(events)); r.err == nil {
-		r.err = r.checkSelection(j)
+	results = append(results, own)
+	for i, r := range results {
+		results[i].interrupted = stopped && r.err != nil && !r.failed
 	}
-	return []result{r}
+	return results
 }

@@ -47,11 +47,16 @@ func runSample(t *testing.T, s *suite, files map[string]string) (ran []string, o
 	var out strings.Builder
 	s.dir, s.cpus, s.out = dir, 1, &out
 	err = s.run(t.Context(), []string{"./..."})
-	record, readErr := os.ReadFile(filepath.Join(dir, "ran"))
-	if readErr != nil {
-		t.Fatal(readErr)
+	return testsThatRan(t, dir), out.String(), err
+}
+
+func testsThatRan(t *testing.T, dir string) []string {
+	t.Helper()
+	record, err := os.ReadFile(filepath.Join(dir, "ran"))
+	if err != nil {
+		t.Fatal(err)
 	}
-	return slices.Sorted(strings.FieldsSeq(string(record))), out.String(), err
+	return slices.Sorted(strings.FieldsSeq(string(record)))
 }
 
 func TestEveryTestRunsExactlyOnce(t *testing.T) {
