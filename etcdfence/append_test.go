@@ -360,15 +360,6 @@ func TestLargeEntriesSpill(t *testing.T) {
 		t.Fatalf("%d objects, %d bytes in etcd, %d counted", len(spill.objects), e.storedBytes(s), term.HeadBytes())
 	}
 
-	// Object storage being away holds the append up; it is not its end.
-	spill.set(errors.New("away"))
-	ctx, cancel := context.WithTimeout(e.ctx(), 50*time.Millisecond)
-	defer cancel()
-	entry := next(term, big)
-	e.isErr(term.Append(ctx, entry), context.DeadlineExceeded)
-	spill.set(nil)
-	e.ok(term.Append(e.ctx(), entry))
-
 	// A head without room refuses before it writes an object.
 	for term.HeadBytes()+refRoom <= term.HeadLimit() {
 		e.append(term, "filler")
@@ -387,6 +378,26 @@ func TestLargeEntriesSpill(t *testing.T) {
 	if err == nil || !strings.Contains(err.Error(), "no object store") {
 		t.Fatalf("spilled entry read without an object store: %v", err)
 	}
+}
+
+// An outage of object storage delays an append, and does not end the term.
+func TestSpillWaitsForObjectStorage(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T, e *env) {
+		spill := &memorySpill{objects: map[string][]byte{}}
+		e.opts.Spill, e.opts.MaxInline = spill, 200
+		term := e.campaign(e.init(Sealed{}), "a", wal.Position{})
+		big := incompressible(5000)
+		entry := next(term, big)
+
+		spill.set(errors.New("away"))
+		ctx, cancel := context.WithTimeout(e.ctx(), time.Second)
+		defer cancel()
+		e.isErr(term.Append(ctx, entry), context.DeadlineExceeded)
+
+		spill.set(nil)
+		e.ok(term.Append(e.ctx(), entry))
+		e.wantLog("1:" + big)
+	})
 }
 
 // incompressible is a payload that snappy does not make smaller.

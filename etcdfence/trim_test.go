@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/redoubtdb/redoubt/internal/test/testenv"
 	"github.com/redoubtdb/redoubt/wal"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
@@ -153,7 +154,7 @@ func TestCompaction(t *testing.T) {
 	select {
 	case err := <-compacted:
 		t.Fatalf("compacted again with nothing trimmed: %v", err)
-	case <-time.After(100 * time.Millisecond):
+	case <-time.After(testenv.QuietPeriod):
 	}
 	e.append(term, "two")
 	r.awaitTail(t, 2)

@@ -28,15 +28,15 @@ func TestListenersAtReplicas(t *testing.T) {
 			c.Get(request)
 			return listener.Reply()
 		}
-		testenv.Eventually(t, 10*time.Second, "the replica to listen", func(context.Context) error {
+		testenv.Eventually(t, testenv.Patience, "the replica to listen", func(context.Context) error {
 			c.Get("PUBLISH a first")
-			if err := listener.Conn.SetReadDeadline(time.Now().Add(100 * time.Millisecond)); err != nil {
+			if err := listener.Conn.SetReadDeadline(time.Now().Add(testenv.QuietPeriod)); err != nil { // or it publishes again
 				return err
 			}
 			_, err := listener.R.Peek(1)
 			return err
 		})
-		if err := listener.Conn.SetReadDeadline(time.Now().Add(time.Minute)); err != nil {
+		if err := listener.Conn.SetReadDeadline(time.Now().Add(testenv.Patience)); err != nil {
 			t.Fatal(err)
 		}
 		for got := ""; got != "[message a 0]"; { // some of the first may still come
@@ -91,7 +91,7 @@ func TestListenersSurviveAHandover(t *testing.T) {
 		}
 		c := commandtest.Talk(t, primaryPort(first))
 		for _, request := range []string{"PUBLISH a x", "PUBLISH bc x", "SPUBLISH s x"} {
-			testenv.Eventually(t, 10*time.Second, request+" to be heard by both", func(context.Context) error {
+			testenv.Eventually(t, testenv.Patience, request+" to be heard by both", func(context.Context) error {
 				if got := c.Ask(request); got != ":2" {
 					return errors.New(got)
 				}

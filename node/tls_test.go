@@ -317,16 +317,18 @@ func TestTLSHandshakeTimeout(t *testing.T) {
 			t.Errorf("after %d bytes of %d a client may wait for ever", sent, len(hello))
 		}
 	}
-	testenv.Eventually(t, 20*time.Second, "the slow ones to be gone", func(context.Context) error {
+	testenv.Eventually(t, testenv.Patience, "the slow ones to be gone", func(context.Context) error {
 		if got := n.server.Clients(); got > 0 {
 			return fmt.Errorf("%d clients", got)
 		}
 		return nil
 	})
 	// It would wait for ever if slots of the handshakes were not given back.
-	if got := say(t, c.dial(n.TLSAddr()), "PING"); got != "+PONG" {
-		t.Errorf("PING after slow handshakes: %s", got)
-	}
+	// The short limit applies to this client too, and on a busy machine a handshake can miss it.
+	db := c.redis(n.TLSAddr())
+	testenv.Eventually(t, testenv.Patience, "a PING after the slow handshakes", func(ctx context.Context) error {
+		return db.Ping(ctx).Err()
+	})
 }
 
 // begin connects where TLS is spoken and sends these bytes.

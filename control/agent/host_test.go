@@ -16,7 +16,6 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-	"time"
 
 	"github.com/redoubtdb/redoubt/control/fleet"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
@@ -70,7 +69,7 @@ func (h *host) up(t *testing.T, engine string) process {
 	t.Helper()
 	p, err := h.Start(h.step(engine))
 	must(t, err)
-	testenv.Eventually(t, 10*time.Second, "the process to be up", func(context.Context) error {
+	testenv.Eventually(t, testenv.Patience, "the process to be up", func(context.Context) error {
 		if b, _ := os.ReadFile(h.folder("n1").log()); !strings.Contains(string(b), "up") {
 			return errors.New(string(b))
 		}
@@ -81,7 +80,7 @@ func (h *host) up(t *testing.T, engine string) process {
 
 func ended(t *testing.T, p process) fleet.Exit {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second) // also in Cleanup
+	ctx, cancel := context.WithTimeout(context.Background(), testenv.Patience) // also in Cleanup
 	defer cancel()
 	exit, ok := p.Wait(ctx)
 	if !ok {
@@ -92,7 +91,7 @@ func ended(t *testing.T, p process) fleet.Exit {
 
 func runs(t *testing.T, p process) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Millisecond)
+	ctx, cancel := context.WithTimeout(t.Context(), testenv.QuietPeriod)
 	defer cancel()
 	if exit, ok := p.Wait(ctx); ok {
 		t.Fatalf("it has ended: %+v", exit)

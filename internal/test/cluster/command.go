@@ -5,13 +5,12 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 )
 
-// Patience bounds every command and every wait. It is sized for a busy machine.
-const Patience = 2 * time.Minute
+// Patience bounds every command and every wait.
+const Patience = testenv.Patience
 
 // Command returns a command of a redoubt program, which must not panic and never queries EC2's metadata service.
 func Command(program string, env []string, args ...string) testenv.Command {

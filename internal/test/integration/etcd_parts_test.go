@@ -93,7 +93,7 @@ func TestMemberWithoutLeader(t *testing.T) {
 		t.Errorf("the isolated member refused none of %d requests", requests.Load())
 	}
 	// The member would have kept them.
-	hctx, stop := context.WithTimeout(ctx, 100*time.Millisecond)
+	hctx, stop := context.WithTimeout(ctx, testenv.QuietPeriod)
 	defer stop()
 	if _, err := own.Get(hctx, "k"); !errors.Is(err, context.DeadlineExceeded) {
 		t.Errorf("a member without a leader answers a read: %v", err)

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"testing"
-	"time"
 
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 	clientv3 "go.etcd.io/etcd/client/v3"
@@ -50,7 +49,7 @@ func TestEtcdPeerLinks(t *testing.T) {
 		for _, other := range others {
 			c.fault(leader, other)
 		}
-		testenv.Eventually(t, 30*time.Second, c.name+": the others have a leader", func(ctx context.Context) error {
+		testenv.Eventually(t, testenv.Patience, c.name+": the others have a leader", func(ctx context.Context) error {
 			now, err := e.FindLeader(ctx)
 			if err == nil && now == leader {
 				err = errors.New("it is the old one")
@@ -62,7 +61,7 @@ func TestEtcdPeerLinks(t *testing.T) {
 		if got, err := read(t, each[leader], clientv3.WithSerializable()); err != nil || got == value {
 			t.Errorf("%s: the old leader holds %q, %v", c.name, got, err)
 		}
-		ctx, cancel := context.WithTimeout(t.Context(), 200*time.Millisecond)
+		ctx, cancel := context.WithTimeout(t.Context(), testenv.QuietPeriod)
 		if _, err := each[leader].Put(ctx, "k", "of the minority"); err == nil {
 			t.Errorf("%s: the old leader took a put", c.name)
 		}
@@ -81,7 +80,7 @@ func TestEtcdPeerLinks(t *testing.T) {
 
 func read(t *testing.T, cli *clientv3.Client, opts ...clientv3.OpOption) (string, error) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), testenv.Patience)
 	defer cancel()
 	resp, err := cli.Get(ctx, "k", opts...)
 	if err != nil || len(resp.Kvs) == 0 {

@@ -17,6 +17,8 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
 	"github.com/aws/smithy-go"
+
+	"github.com/redoubtdb/redoubt/internal/test/testenv"
 )
 
 func put(ctx context.Context, s *S3, key, body, ifNoneMatch string) error {
@@ -258,7 +260,7 @@ func TestVersityGWOutage(t *testing.T) {
 		t.Errorf("conditional write after a restart: %v", err)
 	}
 	s.Stop()
-	short, cancel = context.WithTimeout(ctx, 200*time.Millisecond)
+	short, cancel = context.WithTimeout(ctx, testenv.QuietPeriod)
 	if _, err := get(short, s, "a"); !errors.Is(err, context.DeadlineExceeded) {
 		t.Errorf("read from a server that stands still: %v", err)
 	}

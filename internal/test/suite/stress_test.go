@@ -114,7 +114,7 @@ func TestLoadTakesCPUTime(t *testing.T) {
 	before := used()
 	stop := burnCPU(2)
 	defer stop()
-	testenv.Eventually(t, 2*time.Minute, "the load has taken CPU time", func(context.Context) error {
+	testenv.Eventually(t, testenv.Patience, "the load has taken CPU time", func(context.Context) error {
 		if d := used() - before; d < 200*time.Millisecond {
 			return fmt.Errorf("only %v", d)
 		}

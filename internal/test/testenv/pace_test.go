@@ -40,7 +40,7 @@ func TestProxyThrottleEnds(t *testing.T) {
 	conn := dial(t, p.Addr())
 	p.Throttle(Up, 1)
 	send(t, conn, "this would take most of half a minute")
-	Eventually(t, 10*time.Second, "the proxy holds bytes", func(context.Context) error {
+	Eventually(t, Patience, "the proxy holds bytes", func(context.Context) error {
 		if p.Held(Up) == 0 {
 			return errors.New("none")
 		}

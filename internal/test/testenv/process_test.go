@@ -14,6 +14,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/redoubtdb/redoubt/internal/test/bubble"
 )
 
 // TestMain lets the test binary play the parent of TestChildDiesWithItsParent.
@@ -28,7 +30,7 @@ func TestMain(m *testing.M) {
 func TestKillAndRestart(t *testing.T) {
 	p := Start(t, Command{Name: "cat", Path: "/bin/sh", Args: []string{"-c", "echo started; exec sleep 1000"}})
 	first := p.PID()
-	Eventually(t, 10*time.Second, "the first output", logCount(p, "started", 1))
+	Eventually(t, Patience, "the first output", logCount(p, "started", 1))
 	p.Kill()
 	if p.Running() {
 		t.Fatal("runs after Kill")
@@ -38,12 +40,12 @@ func TestKillAndRestart(t *testing.T) {
 	if p.PID() == first || !p.Running() {
 		t.Fatalf("pid %d after %d, running %v", p.PID(), first, p.Running())
 	}
-	Eventually(t, 10*time.Second, "the second output in the same log", logCount(p, "started", 2))
+	Eventually(t, Patience, "the second output in the same log", logCount(p, "started", 2))
 }
 
 func TestRevive(t *testing.T) {
 	p := Start(t, Command{Name: "cat", Path: "/bin/sh", Args: []string{"-c", "echo started; exec sleep 1000"}})
-	Eventually(t, 10*time.Second, "the first output", logCount(p, "started", 1))
+	Eventually(t, Patience, "the first output", logCount(p, "started", 1))
 	pid := p.PID()
 	revive := func() {
 		t.Helper()
@@ -57,7 +59,7 @@ func TestRevive(t *testing.T) {
 	}
 	p.Stop()
 	revive()
-	Eventually(t, 10*time.Second, "the process goes on", func(context.Context) error {
+	Eventually(t, Patience, "the process goes on", func(context.Context) error {
 		if stopped(pid) == nil {
 			return errors.New("stopped")
 		}
@@ -68,7 +70,7 @@ func TestRevive(t *testing.T) {
 	if p.PID() == pid || !p.Running() {
 		t.Fatalf("pid %d after %d, running %v", p.PID(), pid, p.Running())
 	}
-	Eventually(t, 10*time.Second, "the second output", logCount(p, "started", 2))
+	Eventually(t, Patience, "the second output", logCount(p, "started", 2))
 }
 
 func logCount(p *Process, word string, want int) func(context.Context) error {
@@ -82,12 +84,12 @@ func logCount(p *Process, word string, want int) func(context.Context) error {
 
 func TestExitCodes(t *testing.T) {
 	p := Start(t, Command{Name: "exit", Path: "/bin/sh", Args: []string{"-c", "exit 7"}})
-	if got := p.Wait(10 * time.Second); got != 7 {
+	if got := p.Wait(Patience); got != 7 {
 		t.Errorf("exit code %d, want 7", got)
 	}
 	p.RestartWith([]string{"-c", "trap 'exit 3' TERM; echo ready; while :; do sleep 0.01; done"})
-	Eventually(t, 10*time.Second, "the trap is set", logCount(p, "ready", 1))
-	if got := p.Terminate(10 * time.Second); got != 3 {
+	Eventually(t, Patience, "the trap is set", logCount(p, "ready", 1))
+	if got := p.Terminate(Patience); got != 3 {
 		t.Errorf("exit code %d after SIGTERM, want 3", got)
 	}
 }
@@ -99,7 +101,7 @@ func TestStopStandsStill(t *testing.T) {
 		t.Errorf("after Stop: %v", err)
 	}
 	p.Cont()
-	Eventually(t, 10*time.Second, "the process goes on", func(context.Context) error {
+	Eventually(t, Patience, "the process goes on", func(context.Context) error {
 		if stopped(p.PID()) == nil {
 			return errors.New("stopped")
 		}
@@ -128,7 +130,7 @@ func TestChildDiesWithItsParent(t *testing.T) {
 		t.Fatal(err)
 	}
 	_ = parent.Wait() // killed: an error by design
-	Eventually(t, 10*time.Second, "the child is dead", func(context.Context) error {
+	Eventually(t, Patience, "the child is dead", func(context.Context) error {
 		b, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", child))
 		if err != nil {
 			return nil
@@ -151,11 +153,11 @@ func TestChildOutlivesItsStarterThread(t *testing.T) {
 		p = Start(t, Command{Name: "cat", Path: "/bin/sh", Args: []string{"-c", "echo started; exec sleep 1000"}})
 	})
 	wg.Wait()
-	Eventually(t, 10*time.Second, "the child has run", logCount(p, "started", 1))
+	Eventually(t, Patience, "the child has run", logCount(p, "started", 1))
 	select {
 	case <-p.Done():
 		t.Fatalf("the child died with its starter's thread: %v", p.current().err)
-	case <-time.After(50 * time.Millisecond):
+	case <-time.After(QuietPeriod):
 	}
 }
 
@@ -177,7 +179,7 @@ func TestCleanupReportsForbiddenOutput(t *testing.T) {
 		Name: "racy", Path: "/bin/sh", Args: []string{"-c", "echo WARNING: DATA RACE"},
 		Forbid: []string{"DATA RACE"},
 	})
-	p.Wait(10 * time.Second)
+	p.Wait(Patience)
 	f.cleanup()
 	if len(f.errors) != 1 || !strings.Contains(f.errors[0], `"DATA RACE" in the output of racy`) {
 		t.Errorf("errors %q", f.errors)
@@ -217,10 +219,12 @@ func TestMissingToolSaysHowToGetIt(t *testing.T) {
 
 func TestEventuallyGivesUp(t *testing.T) {
 	f := &fakeTB{}
-	f.run(func() {
-		Eventually(f, 10*time.Millisecond, "pigs fly", func(context.Context) error { return errors.New("on the ground") })
+	bubble.Test(t, func(*testing.T) {
+		f.run(func() {
+			Eventually(f, time.Minute, "pigs fly", func(context.Context) error { return errors.New("on the ground") })
+		})
 	})
-	if len(f.errors) != 1 || !strings.Contains(f.errors[0], "pigs fly: not within 10ms: on the ground") {
+	if len(f.errors) != 1 || !strings.Contains(f.errors[0], "pigs fly: not within 1m0s: on the ground") {
 		t.Errorf("errors %q", f.errors)
 	}
 	err := await(time.Hour, func(context.Context) error { return &hopelessError{errors.New("hopeless")} })
@@ -276,7 +280,7 @@ func TestParseStat(t *testing.T) {
 
 func TestCPU(t *testing.T) {
 	p := Start(t, Command{Name: "spin", Path: "/bin/sh", Args: []string{"-c", "while :; do :; done"}})
-	Eventually(t, 20*time.Second, "a busy process has used 50 ms", func(context.Context) error {
+	Eventually(t, Patience, "a busy process has used 50 ms", func(context.Context) error {
 		used, err := p.CPU()
 		if err == nil && used < 50*time.Millisecond {
 			err = fmt.Errorf("used %v", used)

@@ -9,7 +9,6 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"time"
 )
 
 // newProgram returns a Program whose log can be read.
@@ -119,7 +118,7 @@ func TestProgramFromManyGoroutines(t *testing.T) {
 func TestProgramEndsItsProcesses(t *testing.T) {
 	p, log := newProgram(t)
 	proc := Start(p, Command{Name: "sleep", Path: "/bin/sh", Args: []string{"-c", "echo noise; exec sleep 1000"}})
-	Eventually(t, 10*time.Second, "the first output", logCount(proc, "noise", 1))
+	Eventually(t, Patience, "the first output", logCount(proc, "noise", 1))
 	p.Fail()
 	p.Close()
 	if proc.Running() {

@@ -58,7 +58,7 @@ func (s *sink) received() string {
 
 func (s *sink) receives(t *testing.T, want string) {
 	t.Helper()
-	Eventually(t, 10*time.Second, "the target has received "+want, func(context.Context) error {
+	Eventually(t, Patience, "the target has received "+want, func(context.Context) error {
 		if got := s.received(); got != want {
 			return fmt.Errorf("received %q", got)
 		}
@@ -72,7 +72,7 @@ func (s *sink) waitEnd(t *testing.T) error {
 	select {
 	case err := <-s.end:
 		return err
-	case <-time.After(10 * time.Second):
+	case <-time.After(Patience):
 		t.Fatal("the target does not see the end of its connection")
 		return nil
 	}
@@ -84,7 +84,7 @@ func (s *sink) stillOpen(t *testing.T) {
 	select {
 	case err := <-s.end:
 		t.Fatalf("the target sees the end of its connection: %v", err)
-	case <-time.After(50 * time.Millisecond):
+	case <-time.After(QuietPeriod):
 	}
 }
 
@@ -92,7 +92,7 @@ func (s *sink) stillOpen(t *testing.T) {
 func (s *sink) talksToNobody(t *testing.T, p *Proxy) {
 	t.Helper()
 	conn := <-s.conns
-	Eventually(t, 10*time.Second, "the target's bytes stay on their way", func(context.Context) error {
+	Eventually(t, Patience, "the target's bytes stay on their way", func(context.Context) error {
 		send(t, conn, "are you there?")
 		if p.Held(Down) == 0 {
 			return errors.New("none is held")
@@ -119,7 +119,7 @@ func lateBytes(t *testing.T, die func(*net.TCPConn)) (*Proxy, *sink) {
 	p.Blackhole(Up)
 	p.HoldEnds()
 	send(t, client, "late")
-	Eventually(t, 10*time.Second, "the proxy holds the bytes", held(p, Up, int64(len("late"))))
+	Eventually(t, Patience, "the proxy holds the bytes", held(p, Up, int64(len("late"))))
 	die(client)
 	s.stillOpen(t)
 	return p, s
@@ -139,7 +139,7 @@ func TestProxyHoldsEnds(t *testing.T) {
 			if err := s.waitEnd(t); name == "reset" && !errors.Is(err, syscall.ECONNRESET) {
 				t.Errorf("the connection ended with %v", err)
 			}
-			Eventually(t, 10*time.Second, "the link is gone", links(p, 0))
+			Eventually(t, Patience, "the link is gone", links(p, 0))
 		})
 	}
 }
@@ -165,7 +165,7 @@ func TestProxyResetDropsWhatEndsHeld(t *testing.T) {
 	if err := s.waitEnd(t); !errors.Is(err, syscall.ECONNRESET) || s.received() != "early," {
 		t.Errorf("received %q, then %v", s.received(), err)
 	}
-	Eventually(t, 10*time.Second, "nothing is held", held(p, Up, 0))
+	Eventually(t, Patience, "nothing is held", held(p, Up, 0))
 }
 
 // TestProxyHoldsEndsOfDelayedBytes: what is on a long line arrives when it is
@@ -177,7 +177,7 @@ func TestProxyHoldsEndsOfDelayedBytes(t *testing.T) {
 	p.HoldEnds()
 	p.Delay(Up, 50*time.Millisecond)
 	send(t, client, "late")
-	Eventually(t, 10*time.Second, "the proxy holds the bytes", held(p, Up, int64(len("late"))))
+	Eventually(t, Patience, "the proxy holds the bytes", held(p, Up, int64(len("late"))))
 	resetConn(client)
 	s.receives(t, "late")
 	s.stillOpen(t)

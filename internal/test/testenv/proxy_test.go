@@ -45,7 +45,7 @@ func dial(t *testing.T, addr string) *net.TCPConn {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { conn.Close() })
-	if err := conn.SetDeadline(time.Now().Add(20 * time.Second)); err != nil {
+	if err := conn.SetDeadline(time.Now().Add(Patience)); err != nil {
 		t.Fatal(err)
 	}
 	return conn.(*net.TCPConn)
@@ -59,7 +59,7 @@ func dialAndRead(addr string) error {
 		return err
 	}
 	defer conn.Close()
-	if err := conn.SetDeadline(time.Now().Add(20 * time.Second)); err != nil {
+	if err := conn.SetDeadline(time.Now().Add(Patience)); err != nil {
 		return err
 	}
 	_, err = conn.Read(make([]byte, 1))
@@ -113,7 +113,7 @@ func TestProxyForwards(t *testing.T) {
 	if err != nil || !bytes.Equal(got, big) {
 		t.Fatalf("%d bytes came back, %v; want the %d sent", len(got), err, len(big))
 	}
-	Eventually(t, 10*time.Second, "the link ends with its connections", links(p, 0))
+	Eventually(t, Patience, "the link ends with its connections", links(p, 0))
 }
 
 func TestProxyBlackhole(t *testing.T) {
@@ -135,14 +135,14 @@ func TestProxyBlackhole(t *testing.T) {
 			receive(t, conn, "before")
 			p.Blackhole(dir)
 			send(t, conn, "swallowed")
-			Eventually(t, 10*time.Second, "the proxy holds the bytes", held(p, dir, int64(len("swallowed"))))
-			if err := conn.SetReadDeadline(time.Now().Add(20 * time.Millisecond)); err != nil {
+			Eventually(t, Patience, "the proxy holds the bytes", held(p, dir, int64(len("swallowed"))))
+			if err := conn.SetReadDeadline(time.Now().Add(QuietPeriod)); err != nil {
 				t.Fatal(err)
 			}
 			if n, err := conn.Read(make([]byte, 1)); n != 0 || !isTimeout(err) {
 				t.Fatalf("read %d bytes, %v from a blackhole", n, err)
 			}
-			if err := conn.SetReadDeadline(time.Now().Add(20 * time.Second)); err != nil {
+			if err := conn.SetReadDeadline(time.Now().Add(Patience)); err != nil {
 				t.Fatal(err)
 			}
 			p.Open(1 - dir)
@@ -168,7 +168,7 @@ func TestProxyBlackholeCutsWriteShort(t *testing.T) {
 	big := bytes.Repeat([]byte("0123456789abcdef"), 1<<20) // 16 MiB: fills every buffer while nobody reads
 	var wg sync.WaitGroup
 	wg.Go(func() { _, _ = conn.Write(big) })
-	Eventually(t, 10*time.Second, "the flow to the client is stuck", func(context.Context) error {
+	Eventually(t, Patience, "the flow to the client is stuck", func(context.Context) error {
 		if p.Held(Down) < chunksQueued*chunkSize/2 {
 			return errors.New("still flows")
 		}
@@ -189,7 +189,7 @@ func TestProxyReset(t *testing.T) {
 	conn := dial(t, p.Addr())
 	p.Blackhole(Down)
 	send(t, conn, "lost answer")
-	Eventually(t, 10*time.Second, "the answer is on its way", held(p, Down, int64(len("lost answer"))))
+	Eventually(t, Patience, "the answer is on its way", held(p, Down, int64(len("lost answer"))))
 	p.Reset()
 	if _, err := conn.Read(make([]byte, 1)); !errors.Is(err, syscall.ECONNRESET) {
 		t.Errorf("read after Reset: %v, want %v", err, syscall.ECONNRESET)
@@ -198,7 +198,7 @@ func TestProxyReset(t *testing.T) {
 	again := dial(t, p.Addr())
 	send(t, again, "new link")
 	receive(t, again, "new link")
-	Eventually(t, 10*time.Second, "nothing is held for the broken link", held(p, Down, 0))
+	Eventually(t, Patience, "nothing is held for the broken link", held(p, Down, 0))
 }
 
 func TestProxyCut(t *testing.T) {

@@ -4,7 +4,6 @@ import (
 	"os"
 	"strings"
 	"testing"
-	"time"
 )
 
 func TestRedisKeepsItsAOF(t *testing.T) {
@@ -14,7 +13,7 @@ func TestRedisKeepsItsAOF(t *testing.T) {
 		t.Helper()
 		_, port, _ := strings.Cut(r.Addr, ":")
 		p := Start(t, Command{Name: "redis-cli", Path: cli, Args: append([]string{"-p", port}, args...)})
-		if code := p.Wait(20 * time.Second); code != 0 {
+		if code := p.Wait(Patience); code != 0 {
 			t.Fatalf("redis-cli %q: exit code %d", args, code)
 		}
 		return strings.TrimSpace(p.Log())

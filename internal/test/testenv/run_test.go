@@ -1,11 +1,16 @@
 package testenv
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/redoubtdb/redoubt/internal/test/bubble"
 )
 
 func TestRun(t *testing.T) {
@@ -39,9 +44,16 @@ func TestRun(t *testing.T) {
 
 func TestRunEndsWithItsContext(t *testing.T) {
 	enough := errors.New("enough")
-	ctx, cancel := context.WithTimeoutCause(t.Context(), 50*time.Millisecond, enough)
-	defer cancel()
-	_, code, err := Run(ctx, Command{Name: "sleep", Path: "/bin/sleep", Args: []string{"1000"}})
+	ctx, cancel := context.WithCancelCause(t.Context())
+	started := filepath.Join(t.TempDir(), "started")
+	go func() {
+		err := await(Patience, func(context.Context) error {
+			_, err := os.Stat(started)
+			return err
+		})
+		cancel(cmp.Or(err, enough))
+	}()
+	_, code, err := Run(ctx, Command{Name: "sleep", Path: "/bin/sh", Args: []string{"-c", `: >"$0"; exec sleep 1000`, started}})
 	if code != -1 || !errors.Is(err, enough) {
 		t.Errorf("exit code %d, error %v", code, err)
 	}
@@ -58,10 +70,12 @@ func TestAwait(t *testing.T) {
 	if err != nil || tries != 3 {
 		t.Errorf("%d tries, %v", tries, err)
 	}
-	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Millisecond)
-	defer cancel()
 	grounded := errors.New("on the ground")
-	err = Await(ctx, "pigs fly", func(context.Context) error { return grounded })
+	bubble.Test(t, func(t *testing.T) {
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		err = Await(ctx, "pigs fly", func(context.Context) error { return grounded })
+	})
 	if !errors.Is(err, grounded) || !errors.Is(err, context.DeadlineExceeded) || !strings.HasPrefix(err.Error(), "waited until pigs fly: ") {
 		t.Errorf("%v", err)
 	}

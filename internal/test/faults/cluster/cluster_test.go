@@ -250,7 +250,7 @@ func testHealEverything(t *testing.T, c *cluster.Cluster) {
 	c.Etcd.Kill(0)
 	c.Etcd.Stop(1)
 	c.S3.Kill()
-	short, cancel := context.WithTimeout(ctx, 100*time.Millisecond)
+	short, cancel := context.WithTimeout(ctx, testenv.QuietPeriod)
 	if err := c.WaitHealthy(short); !errors.Is(err, context.DeadlineExceeded) {
 		t.Errorf("a shard of which nothing works is healthy: %v", err)
 	}
@@ -294,7 +294,7 @@ func testEndOfTime(t *testing.T, c *cluster.Cluster) {
 		"WaitHealthy": c.WaitHealthy,
 		"Digest":      func(ctx context.Context) error { _, err := c.Digest(ctx, n, 1); return err },
 	} {
-		ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
+		ctx, cancel := context.WithTimeout(t.Context(), testenv.QuietPeriod)
 		if err := fn(ctx); !errors.Is(err, context.DeadlineExceeded) {
 			t.Errorf("%s without any node: %v", name, err)
 		}

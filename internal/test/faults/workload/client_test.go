@@ -6,8 +6,8 @@ import (
 	"net"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"testing"
-	"time"
 
 	"github.com/redis/go-redis/v9"
 
@@ -25,7 +25,7 @@ func connected(t *testing.T, addr string) *Client {
 
 func connect(t *testing.T, c *Client) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
+	ctx, cancel := context.WithTimeout(context.Background(), testenv.Patience)
 	defer cancel()
 	if !c.Connect(ctx) {
 		t.Fatal("not connected")
@@ -44,8 +44,16 @@ func TestRefusedWhenNobodyListens(t *testing.T) {
 	env := newEnv(Target{"node-0", proxy.Addr()})
 	c := env.NewClient()
 	defer c.Close()
-	ctx, cancel := context.WithTimeout(context.Background(), 200*time.Millisecond)
+	ctx, cancel := context.WithTimeout(t.Context(), testenv.Patience)
 	defer cancel()
+	var dials atomic.Int32
+	dial := env.Dial
+	env.Dial = func(ctx context.Context, network, addr string) (net.Conn, error) {
+		if dials.Add(1) > 3 {
+			cancel()
+		}
+		return dial(ctx, network, addr)
+	}
 	if c.Connect(ctx) {
 		t.Fatal("connected to nobody")
 	}
@@ -73,7 +81,7 @@ func TestUnknown(t *testing.T) {
 			proxy.Blackhole(testenv.Down)
 			done := make(chan Result, 1)
 			go func() { done <- c.Write("SET", name, "v") }()
-			testenv.Eventually(t, 10*time.Second, "the answer is held back", func(context.Context) error {
+			testenv.Eventually(t, testenv.Patience, "the answer is held back", func(context.Context) error {
 				if proxy.Held(testenv.Down) == 0 {
 					return errors.New("not yet")
 				}

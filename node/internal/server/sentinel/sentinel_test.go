@@ -13,6 +13,9 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/internal/crypto/pki"
+	"github.com/redoubtdb/redoubt/internal/test/bubble"
+	"github.com/redoubtdb/redoubt/internal/test/sim/fabric"
+	"github.com/redoubtdb/redoubt/internal/test/sim/memnet"
 	"github.com/redoubtdb/redoubt/node/command/commandtest"
 )
 
@@ -131,23 +134,40 @@ func TestTellsWhoLeads(t *testing.T) {
 func TestTheNextPrimaryIsWaitedFor(t *testing.T) {
 	for what, now := range map[string]View{"nobody leads": {Vacant: true}, "the primary has died": led(n2, n1)} {
 		for _, ask := range []string{"SENTINEL GET-MASTER-ADDR-BY-NAME shop", "SENTINEL MASTER shop"} {
-			s, f := start(t, now, func(c *Config) { c.NodeID = "n3" })
-			f.dead = "n2"
-			c := commandtest.Talk(t, s.Addr())
-			answer := make(chan string)
-			go func() { answer <- c.Get(ask) }()
-			select {
-			case got := <-answer:
-				t.Errorf("%s, %s: answered at once: %s", what, ask, got)
-				continue
-			case <-time.After(50 * time.Millisecond):
-			}
-			f.set(led(n1, n3))
-			s.Changed()
-			if got := <-answer; !strings.Contains(got, "10.0.0.1") {
-				t.Errorf("%s, %s: %s", what, ask, got)
-			}
+			t.Run(what+", "+ask, func(t *testing.T) {
+				bubble.Test(t, func(t *testing.T) { testNextPrimaryIsWaitedFor(t, now, ask) })
+			})
 		}
+	}
+}
+
+func testNextPrimaryIsWaitedFor(t *testing.T, now View, ask string) {
+	var network memnet.Network
+	hosts := fabric.New(1)
+	t.Cleanup(hosts.Close)
+	ln, err := network.Stack(hosts.Host("n3")).Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	s, f := start(t, now, func(c *Config) {
+		c.Listener.Close() // time would not pass while the server waits on a real socket
+		c.NodeID, c.Listener = "n3", ln
+		c.Cluster.(*fake).dead = "n2"
+	})
+	c := commandtest.Dialer{Dial: network.Stack(hosts.Host("client")).DialContext}.Talk(t, s.Addr())
+
+	answer := make(chan string)
+	go func() { answer <- c.Get(ask) }()
+	select {
+	case got := <-answer:
+		t.Fatalf("answered without waiting: %s", got)
+	case <-time.After(patience / 2):
+	}
+
+	f.set(led(n1, n3))
+	s.Changed()
+	if got := <-answer; !strings.Contains(got, "10.0.0.1") {
+		t.Error(got)
 	}
 }
 
