@@ -71,9 +71,9 @@ operator: tools ## operator actions and mistakes on three servers and a standby 
 migration: tools ## import from a redis-server under writes, with kills on both sides, and switch (KEYS=5000000 ROUNDS=2 SEED=)
 	REDOUBT_TEST_ROUNDS=$(or $(ROUNDS),2) REDOUBT_TEST_SEED=$(SEED) go test -count=1 -v -timeout 0 -run TestProof ./internal/jobs/importer -keys $(KEYS)
 
-faults: tools ## break a cluster in every way and judge what clients saw (DURATION=30m SEED=1 ROUNDS= LAPS= SCALE= THINK= ZONES=1ms SHARDS=3 ETCDS=2 ONLY= BROKEN=all)
+faults: tools ## break a cluster in every way and judge what clients saw (DURATION=30m SEED=1 ROUNDS= LAPS= SCALE= THINK= ZONES=1ms SHARDS=3 ETCDS=2 ONLY= BARE=1 BROKEN=all)
 	@go run ./internal/test/faults $(call flag,duration,DURATION) $(call flag,seed,SEED) $(call flag,rounds,ROUNDS) $(call flag,laps,LAPS) \
-		$(call flag,scale,SCALE) $(call flag,think,THINK) $(call flag,zones,ZONES) $(call flag,shards,SHARDS) $(call flag,etcds,ETCDS) $(call flag,only,ONLY) $(call flag,broken,BROKEN) $(ARGS)
+		$(call flag,scale,SCALE) $(call flag,think,THINK) $(call flag,zones,ZONES) $(call flag,shards,SHARDS) $(call flag,etcds,ETCDS) $(call flag,only,ONLY) $(call flag,broken,BROKEN) $(if $(BARE),-bare) $(ARGS)
 
 crashes: tools ## counters, job queues and caches behind a sidecar through crashes of the primary; lists repeated jobs (ROUNDS=100 ONLY=regexp)
 	REDOUBT_TEST_ROUNDS=$(or $(ROUNDS),100) go test -count=1 -v -parallel 2 -timeout 0 -run 'TestCrashesAreInvisible.*($(ONLY))' ./internal/test/clients -sidecar

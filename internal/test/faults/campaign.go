@@ -59,6 +59,9 @@ func (r *round) replay() string {
 	if r.etcds > 1 {
 		s += fmt.Sprintf(" ETCDS=%d", r.etcds)
 	}
+	if r.bare {
+		s += " BARE=1"
+	}
 	if r.variant != "" {
 		s += fmt.Sprintf(" BROKEN=%s", r.variant)
 	}

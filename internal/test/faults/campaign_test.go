@@ -8,8 +8,9 @@ import (
 )
 
 // TestShortCampaign is a round with every workload and every check, and a few faults of nodes, etcd and S3.
+// It leaves the login and TLS to the long rounds, because the handshakes of a failover take much CPU time.
 func TestShortCampaign(t *testing.T) {
-	runRound(t, &config{think: workload.Think, etcds: 1, only: []string{
+	runRound(t, &config{think: workload.Think, etcds: 1, bare: true, only: []string{
 		"kill-primary", "stop-primary-long", "hand-overs", "kill-etcd-leader", "drop-primary-from-etcd", "kill-s3", "power-loss",
 	}})
 }

@@ -31,6 +31,7 @@ type config struct {
 	zones    time.Duration // one-way latency between zones; 0: there are none
 	shards   int           // at the start of a round that reshards; 0: one standalone shard
 	etcds    int           // etcd clusters that the shards are spread over
+	bare     bool          // the nodes have no login, TLS or maxmemory
 	only     []string
 	at       resharder.Moment // of every fault that can be aimed; the zero value: the seed decides
 	broken   string           // a variant, "all", or "" for Redoubt as it is
@@ -98,6 +99,7 @@ func parse(args []string) (*config, error) {
 	fs.DurationVar(&c.zones, "zones", 0, "spread the cluster over three zones with this one-way latency, such as 1ms, and set follow-etcd-leader")
 	fs.IntVar(&c.shards, "shards", 0, "run a cluster of about this many shards, and reshard it all the time")
 	fs.IntVar(&c.etcds, "etcds", 1, "spread the shards over this many etcd clusters; more than one omits the faults between nodes and etcd")
+	fs.BoolVar(&c.bare, "bare", false, "run the nodes without a login, TLS and maxmemory")
 	fs.StringVar(&only, "only", "", "comma-separated faults, in place of all")
 	fs.StringVar(&c.broken, "broken", "", "run deliberately broken variants, which must be found out: a name, \"resumption\" or \"all\"")
 	fs.StringVar(&c.out, "out", "", "folder for what is left of a round that found something (default bin/faults)")

@@ -144,7 +144,9 @@ func (r *round) start(ctx context.Context) error {
 	}
 	o := cluster.Options{
 		LeaseTTL: leaseTTL, HeadLimit: strconv.Itoa(headLimit), Broken: string(r.variant), ZoneLatency: r.zones, Etcds: r.etcds,
-		Plain:          r.seed%4 == 0, // three rounds of four are encrypted
+		Plain: r.seed%4 == 0, // three rounds of four are encrypted
+		// A broken variant tests the checks, whose scenarios are tuned to the timing of a bare cluster.
+		Installed:      !r.bare && r.variant == "",
 		VerifyInterval: 3 * time.Second,
 		// Every second node, so that each round has primaries of both kinds.
 		NoEventLoops: func(node int) bool { return (r.seed+uint64(node))%2 == 1 },
@@ -158,6 +160,7 @@ func (r *round) start(ctx context.Context) error {
 	r.cluster = shards[0]
 	r.env = workload.NewEnv(r.cluster.Targets(), fmt.Sprintf("%d:", r.seed), r.seed)
 	r.env.Think, r.env.FieldExpiry = r.think, true
+	r.env.Dial, r.env.Login = r.cluster.Access().Dial, r.cluster.Access().Login
 	r.env.Trace = workload.NewTrace(trace)
 	r.journal.begin(r.env.Clock, r)
 	if r.shards == 0 {

@@ -42,6 +42,8 @@ type Options struct {
 	// Broken names a deliberately broken variant (package broken) that every
 	// redoubt process is to be. "": none, and the binary has no variants in it.
 	Broken string
+	// Installed gives the nodes a login, TLS and a maxmemory, as `redoubt server` does. A sidecar does not support it.
+	Installed bool
 	// Plain leaves the log unencrypted.
 	Plain bool
 	// ZoneLatency puts node i and etcd member i in zone i, and clients in a fourth zone, with this one-way latency
@@ -87,6 +89,7 @@ type common struct {
 	options Options
 	sharded bool
 	target  launch.Target
+	access  Access
 	master  []string // as --encryption-key takes it
 	keys    *keyring.Keys
 	tmp     string // for temporary files of redoubt processes
@@ -123,7 +126,12 @@ func startCommon(t testenv.TB, o Options) *common {
 	if o.Broken != "" {
 		tags, env = []string{"broken"}, append(env, "REDOUBT_BROKEN="+o.Broken)
 	}
-	c.target = launch.NewTarget(t, testenv.RedoubtWithTags(t, tags...), Name, c.mainEtcd().Etcd.Endpoints(), c.S3, launch.Bare)
+	without := launch.Bare
+	if o.Installed {
+		without = launch.NoEncryption | launch.NoRelay // the campaign has its own key, and uses the primary ports
+	}
+	c.target = launch.NewTarget(t, testenv.RedoubtWithTags(t, tags...), Name, c.mainEtcd().Etcd.Endpoints(), c.S3, without)
+	c.access = newAccess(c.target.Setup)
 	c.target.StoreURL, c.target.Env = c.S3.URL(Name), env
 	c.target.Flags = []string{"--encryption-key=" + strings.Join(c.master, ",")}
 	c.openStore(t)

@@ -17,9 +17,9 @@ import (
 )
 
 // dial is a client that tries each command once.
-func dial(t *testing.T, addr string) *redis.Client {
+func dial(t *testing.T, n *cluster.Node) *redis.Client {
 	t.Helper()
-	db := redis.NewClient(&redis.Options{Addr: addr, MaxRetries: -1, DisableIdentity: true, PoolSize: 1})
+	db := n.Access.NewClient(&redis.Options{Addr: n.Addr, MaxRetries: -1, DisableIdentity: true, PoolSize: 1})
 	t.Cleanup(func() { db.Close() })
 	return db
 }
@@ -41,7 +41,7 @@ func must(t *testing.T, err error) {
 // load writes so many keys through the primary's client proxy.
 func load(t *testing.T, n *cluster.Node, keys int) {
 	t.Helper()
-	db := dial(t, n.Addr)
+	db := dial(t, n)
 	pipe := db.Pipeline()
 	for i := range keys {
 		pipe.Set(t.Context(), fmt.Sprint("k", i), i, 0)
@@ -67,7 +67,7 @@ func sameEverywhere(t *testing.T, c *cluster.Cluster, keys int) {
 	}
 	primary, err := c.WaitPrimary(ctx, "")
 	must(t, err)
-	if size, err := dial(t, primary.Addr).DBSize(ctx).Result(); err != nil || size != int64(keys) {
+	if size, err := dial(t, primary).DBSize(ctx).Result(); err != nil || size != int64(keys) {
 		t.Errorf("%s holds %d keys, want %d; %v", primary.ID, size, keys, err)
 	}
 }
@@ -89,6 +89,23 @@ func TestCluster(t *testing.T) {
 	} {
 		if !t.Run(step.name, func(t *testing.T) { step.run(t, c) }) {
 			break // the next ones would blame the wrong thing
+		}
+	}
+}
+
+func TestInstalledNeedsTLSAndALogin(t *testing.T) {
+	c := cluster.Start(t, cluster.Options{Nodes: 1, LeaseTTL: time.Minute, Installed: true})
+	ctx, n := within(t, testenv.Patience), c.Nodes[0]
+	for _, addr := range []string{n.Addr, n.Port} {
+		must(t, testenv.Await(ctx, "a client is served", func(ctx context.Context) error { return n.Ping(ctx, addr) }))
+		if testenv.PingRedis(ctx, addr) == nil {
+			t.Errorf("%s answers without TLS", addr)
+		}
+
+		stranger := redis.NewClient(&redis.Options{Addr: addr, Dialer: c.Access().Dial, DialTimeout: testenv.Patience, ReadTimeout: testenv.Patience})
+		defer stranger.Close()
+		if err := stranger.Get(ctx, "k").Err(); !redis.HasErrorPrefix(err, "NOAUTH") {
+			t.Errorf("a read at %s without a login: %v", addr, err)
 		}
 	}
 }
@@ -138,7 +155,7 @@ func testFailover(t *testing.T, c *cluster.Cluster) {
 	if now == old {
 		t.Fatalf("%s leads after its death", old.ID)
 	}
-	must(t, dial(t, now.Addr).Set(ctx, "after", "1", 0).Err())
+	must(t, dial(t, now).Set(ctx, "after", "1", 0).Err())
 	must(t, c.Heal())
 	must(t, c.WaitHealthy(ctx))
 	sameEverywhere(t, c, 501)
@@ -151,14 +168,14 @@ func testLinks(t *testing.T, c *cluster.Cluster) {
 	must(t, err)
 
 	old.Client.Cut()
-	if err := testenv.PingRedis(ctx, old.Addr); err == nil {
+	if err := old.Ping(ctx, old.Addr); err == nil {
 		t.Error("a node that clients are cut from answers")
 	}
-	must(t, testenv.PingRedis(ctx, old.Direct))
+	must(t, old.Ping(ctx, old.Direct))
 	old.Client.Heal()
 
 	old.S3.Cut()
-	db := dial(t, old.Addr)
+	db := dial(t, old)
 	must(t, testenv.Await(ctx, "the primary misses its object storage", func(ctx context.Context) error {
 		if err := db.Incr(ctx, "written").Err(); err != nil {
 			return err
@@ -183,7 +200,7 @@ func testLinks(t *testing.T, c *cluster.Cluster) {
 	must(t, err)
 	must(t, c.Heal())
 	must(t, c.WaitServing(ctx, old))
-	if err := dial(t, now.Addr).Get(ctx, "lost").Err(); !errors.Is(err, redis.Nil) {
+	if err := dial(t, now).Get(ctx, "lost").Err(); !errors.Is(err, redis.Nil) {
 		t.Errorf("what was never committed reads %v", err)
 	}
 }
@@ -217,7 +234,7 @@ func testEtcdInParts(t *testing.T, c *cluster.Cluster) {
 		if err != nil {
 			return err
 		}
-		return dial(t, primary.Addr).Incr(ctx, "written").Err()
+		return dial(t, primary).Incr(ctx, "written").Err()
 	}))
 	must(t, c.Heal())
 	must(t, c.WaitHealthy(ctx))

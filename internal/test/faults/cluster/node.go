@@ -20,12 +20,13 @@ type Node struct {
 	Addr   string         // the client proxy's, which the node announces
 	Direct string         // the node's own, for observers
 	Port   string         // its primary port; a sharded cluster has none
+	Access Access
 }
 
 // startNode starts node i without waiting until it serves.
 func (c *Cluster) startNode(t testenv.TB, i int) *Node {
 	t.Helper()
-	n := &Node{ID: fmt.Sprintf("node-%d", i), Direct: testenv.FreeAddr(t), Port: testenv.FreeAddr(t)}
+	n := &Node{ID: fmt.Sprintf("node-%d", i), Direct: testenv.FreeAddr(t), Port: testenv.FreeAddr(t), Access: c.access}
 	if c.sharded {
 		n.ID, n.Port = fmt.Sprintf("s%d-%s", c.Number, n.ID), ""
 	}

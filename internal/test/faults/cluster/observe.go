@@ -194,7 +194,7 @@ func (c *Cluster) WaitHealthy(ctx context.Context) error {
 			return err
 		}
 		err := testenv.Await(ctx, "clients reach "+n.ID, func(ctx context.Context) error {
-			return testenv.PingRedis(ctx, n.Addr)
+			return n.Ping(ctx, n.Addr)
 		})
 		if err != nil {
 			return err
@@ -244,11 +244,20 @@ func (c *Cluster) Digest(ctx context.Context, n *Node, seq uint64) (string, erro
 	return digest, err
 }
 
+// Ping logs in and sends PING at one of the node's addresses.
+func (n *Node) Ping(ctx context.Context, addr string) error {
+	return n.askAt(ctx, addr, func(ctx context.Context, conn *redis.Conn) error { return conn.Ping(ctx).Err() })
+}
+
 // ask calls fn with a connection of its own to the node, around the proxy. Each
 // command is tried once.
 func (n *Node) ask(ctx context.Context, fn func(context.Context, *redis.Conn) error) error {
-	db := redis.NewClient(&redis.Options{
-		Addr: n.Direct, MaxRetries: -1, DialTimeout: replyTimeout, ReadTimeout: replyTimeout, WriteTimeout: replyTimeout,
+	return n.askAt(ctx, n.Direct, fn)
+}
+
+func (n *Node) askAt(ctx context.Context, addr string, fn func(context.Context, *redis.Conn) error) error {
+	db := n.Access.NewClient(&redis.Options{
+		Addr: addr, MaxRetries: -1, DialTimeout: replyTimeout, ReadTimeout: replyTimeout, WriteTimeout: replyTimeout,
 		DisableIdentity: true, PoolSize: 1, DialerRetries: 1,
 	})
 	defer db.Close()

@@ -190,7 +190,7 @@ func (e *Env) key(name string) string {
 
 // do sends one command through the link that clients use, once.
 func do(ctx context.Context, n *cluster.Node, args ...any) error {
-	db := redis.NewClient(&redis.Options{
+	db := n.Access.NewClient(&redis.Options{
 		Addr: n.Addr, MaxRetries: -1, DialTimeout: writeTimeout, ReadTimeout: writeTimeout, WriteTimeout: writeTimeout,
 		DisableIdentity: true, PoolSize: 1, Protocol: 2, DialerRetries: 1,
 	})

@@ -39,11 +39,11 @@ func stage(ctx context.Context, e *Env, s resumption.Scenario) error {
 type forwarding struct{ primary, via *cluster.Node }
 
 func (f forwarding) DialRelay(ctx context.Context) (net.Conn, error) {
-	return new(net.Dialer).DialContext(ctx, "tcp", f.via.Port)
+	return f.via.Access.DialAndLogIn(ctx, f.via.Port)
 }
 
 func (f forwarding) DialPrimary(ctx context.Context) (net.Conn, error) {
-	return new(net.Dialer).DialContext(ctx, "tcp", f.primary.Direct)
+	return f.primary.Access.DialAndLogIn(ctx, f.primary.Direct)
 }
 
 func (f forwarding) HoldRequests() { f.primary.Client.Blackhole(testenv.Up) }
