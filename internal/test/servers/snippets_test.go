@@ -52,7 +52,7 @@ func (s *site) compile(library, source string, env []string) testenv.Command {
 		c.Path, c.Args = testenv.Tool(t, "node"), []string{save("connect.js")}
 	case "go-redis":
 		c.Path = filepath.Join(dir, "connect")
-		if out, err := testenv.BuildAsReleased("-ldflags=-s -w", "-o", c.Path, save("connect.go")).CombinedOutput(); err != nil {
+		if out, err := testenv.BuildAsReleased("-o", c.Path, save("connect.go")).CombinedOutput(); err != nil {
 			t.Fatalf("%v: %s\n%s", err, out, source)
 		}
 	case "lettuce":

@@ -14,9 +14,10 @@ import (
 const CompilerGC = "GOGC=400"
 
 // BuildAsReleased is go build with the settings of a release. Tests of whole clusters and the static checks have
-// the same, so etcd and the AWS SDK are compiled once for all of them.
+// the same, so etcd and the AWS SDK are compiled once for all of them. Like a release, the program has no
+// symbols or DWARF, which take most of the linker's time.
 func BuildAsReleased(args ...string) *exec.Cmd {
-	cmd := exec.Command("go", append([]string{"build", "-trimpath", "-gcflags=all=", "-buildvcs=false"}, args...)...)
+	cmd := exec.Command("go", append([]string{"build", "-trimpath", "-gcflags=all=", "-ldflags=-s -w", "-buildvcs=false"}, args...)...)
 	cmd.Env = append(os.Environ(), "CGO_ENABLED=0", CompilerGC)
 	return cmd
 }
