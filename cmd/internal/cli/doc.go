@@ -4,6 +4,9 @@
 // itself belongs in a package that other callers can use too. The groups share these packages, each of which
 // imports only those below it:
 //
+//	managed     operations on a control plane's clusters and snapshots
+//	resource    the commands that each kind of resource has
+//	daemon      the flags that long-running commands share
 //	nodeconn    client connections to a node
 //	describe    texts about a cluster that several groups print
 //	exit        exit codes

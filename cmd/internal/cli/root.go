@@ -6,6 +6,7 @@ import (
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/apicmd"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/changescmd"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/componentcmd"
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/controlcmd"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/devcmd"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/etcdcmd"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/exit"
@@ -64,7 +65,7 @@ hand also need --etcd and --store, which a command's --help-all describes.
 	add("Second region", regioncmd.NewStandby(), regioncmd.NewSwitchover(), regioncmd.NewPromote())
 	add("Data and recovery", changescmd.NewHistory(), changescmd.NewChanges(), exportcmd.New(), verifycmd.New(), repaircmd.New(), recovercmd.New(), walcmd.New())
 	add("Administration", apicmd.NewACL(), apicmd.NewToken(), apicmd.NewParameterGroup(), apicmd.NewOperation(), apicmd.NewEvent(), reshardcmd.New(), etcdcmd.New(), storecmd.New())
-	add("Components and other deployments", componentcmd.NewRelay(), componentcmd.NewNode(), componentcmd.NewAgent(), componentcmd.NewControl(), mirrorcmd.New(),
+	add("Components and other deployments", componentcmd.NewRelay(), componentcmd.NewNode(), componentcmd.NewAgent(), controlcmd.New(), mirrorcmd.New(),
 		apicmd.NewHost(), statuscmd.NewHealth())
 	root.AddCommand(newVersion(), devcmd.NewChild(), restorecmd.NewJob())
 	acceptClusterEitherWay(root)

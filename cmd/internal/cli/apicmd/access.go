@@ -3,7 +3,6 @@ package apicmd
 import (
 	"cmp"
 	"encoding/json"
-	"fmt"
 	"io"
 	"maps"
 	"os"
@@ -15,6 +14,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/exit"
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/resource"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/usage"
 	apiclient "github.com/redoubtdb/redoubt/control/client"
 	"github.com/redoubtdb/redoubt/control/spec"
@@ -38,32 +38,32 @@ accepts; see "redoubt acl". The user "default" always exists: on a cluster with 
 open-access ACL, it applies to every client that has not logged in.
 
 `+exit.Help)
-	r := &resourceCommands[wire.UserInput, wire.User]{
-		group: "user", one: "User", a: "a user", many: "users", about: userHelp,
-		resources: func(c *apiclient.Client) *apiclient.Resources[wire.UserInput, wire.User] { return c.Users },
-		blank:     func(name string) wire.UserInput { return wire.UserInput{Name: name} },
-		flags: func(f *pflag.FlagSet) {
+	r := &resource.Kind[wire.UserInput, wire.User]{
+		Group: "user", One: "User", WithArticle: "a user", Many: "users", About: userHelp,
+		Resources: func(c *apiclient.Client) *apiclient.Resources[wire.UserInput, wire.User] { return c.Users },
+		Blank:     func(name string) wire.UserInput { return wire.UserInput{Name: name} },
+		Flags: func(f *pflag.FlagSet) {
 			f.String("access-string", "", "the user's permissions, as Redis ACL rules without passwords")
 			f.String("authentication", spec.ByPassword, "authentication mode: password or no-password-required")
 			f.String("password-file", "", "file with one or two passwords, one per line; - reads standard input")
-			markNonFields(f, "password-file")
+			resource.MarkNonFields(f, "password-file")
 			f.StringToString("tags", nil, "tags, as key=value pairs")
 		},
-		createFlags: func(f *pflag.FlagSet) {
+		CreateFlags: func(f *pflag.FlagSet) {
 			f.String("cluster", "", "cluster whose ACL gets the user")
-			markNonFields(f, "cluster")
+			resource.MarkNonFields(f, "cluster")
 		},
-		createWith:  createUser,
-		extraFields: readPasswords,
-		facts:       referenceDetails,
-		examples:    []string{`main --access-string 'on ~app:* +@read' --cluster shop`},
-		change:      `--access-string 'on ~app:* +@all'`,
-		heads:       []string{"NAME", "ACCESS STRING", "AUTHENTICATION", "PASSWORDS", "VERSION", "STATUS"},
-		row: func(r *wire.Resource[wire.User]) []string {
+		CreateWith:  createUser,
+		ExtraFields: readPasswords,
+		Facts:       referenceDetails,
+		Examples:    []string{`main --access-string 'on ~app:* +@read' --cluster shop`},
+		Change:      `--access-string 'on ~app:* +@all'`,
+		Heads:       []string{"NAME", "ACCESS STRING", "AUTHENTICATION", "PASSWORDS", "VERSION", "STATUS"},
+		Row: func(r *wire.Resource[wire.User]) []string {
 			return []string{r.Spec.Name, r.Spec.AccessString, r.Spec.Authentication, strconv.Itoa(r.Spec.PasswordCount), strconv.FormatInt(r.Version, 10), phaseOf(r.Status)}
 		},
 	}
-	cmd.AddCommand(r.commands()...)
+	cmd.AddCommand(r.Commands()...)
 	return cmd
 }
 
@@ -100,13 +100,6 @@ func referenceDetails(status json.RawMessage) [][2]string {
 	return facts
 }
 
-// markNonFields marks flags that do not map to a field of the resource.
-func markNonFields(f *pflag.FlagSet, names ...string) {
-	for _, name := range names {
-		_ = f.SetAnnotation(name, notAField, []string{}) // it exists
-	}
-}
-
 func readPasswords(cmd *cobra.Command, fields map[string]any) error {
 	file, err := cmd.Flags().GetString("password-file")
 	if err != nil || file == "" {
@@ -139,24 +132,24 @@ func NewACL() *cobra.Command {
 "open-access" gives every client full access without a password.
 
 `+exit.Help)
-	r := &resourceCommands[spec.ACL, spec.ACL]{
-		group: "acl", one: "ACL", a: "an ACL", many: "ACLs",
-		about:     "Creates an ACL from existing users. A cluster with this ACL accepts only those users.",
-		resources: func(c *apiclient.Client) *apiclient.Resources[spec.ACL, spec.ACL] { return c.ACLs },
-		blank:     func(name string) spec.ACL { return spec.ACL{Name: name} },
-		flags: func(f *pflag.FlagSet) {
+	r := &resource.Kind[spec.ACL, spec.ACL]{
+		Group: "acl", One: "ACL", WithArticle: "an ACL", Many: "ACLs",
+		About:     "Creates an ACL from existing users. A cluster with this ACL accepts only those users.",
+		Resources: func(c *apiclient.Client) *apiclient.Resources[spec.ACL, spec.ACL] { return c.ACLs },
+		Blank:     func(name string) spec.ACL { return spec.ACL{Name: name} },
+		Flags: func(f *pflag.FlagSet) {
 			f.StringSlice("user-names", nil, "complete list of the ACL's users; an update removes all others")
 			f.StringToString("tags", nil, "tags, as key=value pairs")
 		},
-		facts:    referenceDetails,
-		examples: []string{"main --user-names alice,bob"}, change: "--add-user carol --remove-user bob",
-		updateFlags: memberFlags, edit: editMembers,
-		heads: []string{"NAME", "USERS", "VERSION", "STATUS"},
-		row: func(r *wire.Resource[spec.ACL]) []string {
+		Facts:    referenceDetails,
+		Examples: []string{"main --user-names alice,bob"}, Change: "--add-user carol --remove-user bob",
+		UpdateFlags: memberFlags, Edit: editMembers,
+		Heads: []string{"NAME", "USERS", "VERSION", "STATUS"},
+		Row: func(r *wire.Resource[spec.ACL]) []string {
 			return []string{r.Spec.Name, strings.Join(usersInEffect(r), ", "), strconv.FormatInt(r.Version, 10), phaseOf(r.Status)}
 		},
 	}
-	cmd.AddCommand(r.commands()...)
+	cmd.AddCommand(r.Commands()...)
 	return cmd
 }
 
@@ -168,26 +161,26 @@ redis.conf, that any number of clusters can share. The built-in group "default" 
 empty.
 
 `+exit.Help)
-	r := &resourceCommands[spec.ParameterGroup, spec.ParameterGroup]{
-		group: "parameter-group", one: "Parameter group", a: "a parameter group", many: "parameter groups",
-		about: "Creates a parameter group. Most settings apply to running nodes; the others trigger a\nrolling restart. The available settings are:\n" +
-			wrap(strings.Join(spec.ParameterNames(), " "), 88),
-		resources: func(c *apiclient.Client) *apiclient.Resources[spec.ParameterGroup, spec.ParameterGroup] {
+	r := &resource.Kind[spec.ParameterGroup, spec.ParameterGroup]{
+		Group: "parameter-group", One: "Parameter group", WithArticle: "a parameter group", Many: "parameter groups",
+		About: "Creates a parameter group. Most settings apply to running nodes; the others trigger a\nrolling restart. The available settings are:\n" +
+			resource.Wrap(strings.Join(spec.ParameterNames(), " "), 88),
+		Resources: func(c *apiclient.Client) *apiclient.Resources[spec.ParameterGroup, spec.ParameterGroup] {
 			return c.ParameterGroups
 		},
-		blank: func(name string) spec.ParameterGroup { return spec.ParameterGroup{Name: name} },
-		flags: func(f *pflag.FlagSet) {
+		Blank: func(name string) spec.ParameterGroup { return spec.ParameterGroup{Name: name} },
+		Flags: func(f *pflag.FlagSet) {
 			f.StringToString("parameters", nil, "settings, as name=value; an update leaves other settings unchanged")
 			f.StringSlice("reset", nil, "settings to remove from the group in an update")
-			markNonFields(f, "reset")
+			resource.MarkNonFields(f, "reset")
 			f.String("description", "", "free-form description")
 			f.StringToString("tags", nil, "tags, as key=value pairs")
 		},
-		extraFields: resetParameters,
-		facts:       referenceDetails,
-		examples:    []string{"main --parameters maxclients=5000,timeout=300"}, change: "--parameters timeout=0 --reset maxclients",
-		heads: []string{"NAME", "PARAMETERS", "VERSION", "STATUS"},
-		row: func(r *wire.Resource[spec.ParameterGroup]) []string {
+		ExtraFields: resetParameters,
+		Facts:       referenceDetails,
+		Examples:    []string{"main --parameters maxclients=5000,timeout=300"}, Change: "--parameters timeout=0 --reset maxclients",
+		Heads: []string{"NAME", "PARAMETERS", "VERSION", "STATUS"},
+		Row: func(r *wire.Resource[spec.ParameterGroup]) []string {
 			var all []string
 			for _, name := range slices.Sorted(maps.Keys(r.Spec.Parameters)) {
 				all = append(all, name+"="+r.Spec.Parameters[name])
@@ -195,7 +188,7 @@ empty.
 			return []string{r.Spec.Name, strings.Join(all, ", "), strconv.FormatInt(r.Version, 10), phaseOf(r.Status)}
 		},
 	}
-	cmd.AddCommand(r.commands()...)
+	cmd.AddCommand(r.Commands()...)
 	return cmd
 }
 
@@ -219,24 +212,4 @@ func resetParameters(cmd *cobra.Command, fields map[string]any) error {
 	}
 	fields["parameters"] = all
 	return nil
-}
-
-// wrap breaks a text into lines.
-func wrap(text string, width int) string {
-	var b strings.Builder
-	at := 0
-	for _, word := range strings.Fields(text) {
-		switch {
-		case at == 0:
-		case at+1+len(word) > width:
-			b.WriteByte('\n')
-			at = 0
-		default:
-			b.WriteByte(' ')
-			at++
-		}
-		fmt.Fprint(&b, word)
-		at += len(word)
-	}
-	return b.String()
 }

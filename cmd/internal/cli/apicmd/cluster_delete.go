@@ -11,7 +11,9 @@ import (
 
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/controlapi"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/exit"
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/managed"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/output"
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/resource"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/usage"
 	apiclient "github.com/redoubtdb/redoubt/control/client"
 	"github.com/redoubtdb/redoubt/control/spec"
@@ -34,7 +36,7 @@ A mirror is always kept, also when its standby is deleted.
 
 `
 
-func newClusterDelete(r *resourceCommands[spec.Cluster, spec.Cluster]) *cobra.Command {
+func newClusterDelete(r *resource.Kind[spec.Cluster, spec.Cluster]) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "delete NAME", Aliases: []string{"rm", "remove"}, Short: "Delete a cluster and its data",
 		Long:    clusterDeleteHelp + exit.Help,
@@ -44,7 +46,7 @@ func newClusterDelete(r *resourceCommands[spec.Cluster, spec.Cluster]) *cobra.Co
 	var d wire.DeleteCluster
 	cmd.Flags().StringVar(&d.FinalSnapshotName, "final-snapshot-name", "", "name of a snapshot to take before the deletion, which does not expire")
 	cmd.Flags().BoolVar(&d.SkipFinalSnapshot, "skip-final-snapshot", false, "take no final snapshot, and cancel one that is unfinished or failing")
-	addDryRun(cmd)
+	resource.AddDryRun(cmd)
 	w := controlapi.AddWait(cmd)
 	a := controlapi.AddFlags(cmd)
 	cmd.RunE = controlapi.Run(a, func(cmd *cobra.Command, c *apiclient.Client, args []string) error {
@@ -52,12 +54,12 @@ func newClusterDelete(r *resourceCommands[spec.Cluster, spec.Cluster]) *cobra.Co
 			return usage.Errorf(cmd, "set either --final-snapshot-name or --skip-final-snapshot, not both")
 		}
 		d.DefaultFinalSnapshot = !d.SkipFinalSnapshot && d.FinalSnapshotName == ""
-		return planThen(cmd, func() (*wire.Plan, error) { return c.Clusters.PlanDeleteWith(cmd.Context(), args[0], d) }, func() error {
+		return resource.PlanThen(cmd, func() (*wire.Plan, error) { return c.Clusters.PlanDeleteWith(cmd.Context(), args[0], d) }, func() error {
 			gone, err := requestDeletion(cmd, c, args[0], d)
 			if err != nil {
 				return err
 			}
-			err = r.changed(cmd, c, a, w, args[0], gone, "is being deleted", "was deleted")
+			err = r.Changed(cmd, c, a, w, args[0], gone, "is being deleted", "was deleted")
 			// After a timeout or an interruption, the deletion continues, and this is the only chance to print the settings.
 			if _, failed := errors.AsType[*apiclient.OperationError](err); d.DefaultFinalSnapshot && !failed {
 				out := cmd.OutOrStdout()
@@ -104,7 +106,7 @@ func describeFinalSnapshot(cmd *cobra.Command, c *apiclient.Client, gone *wire.R
 	if !finished {
 		text = fmt.Sprintf("Final snapshot %s will be kept %s. To restore the cluster once the deletion has finished, run:", name, kept)
 	}
-	status := readClusterStatus(gone)
+	status := managed.ReadClusterStatus(gone)
 	text += "\n\n  " + restoreCommand(&gone.Spec, len(status.Shards), name) + "\n"
 	if r := status.Region; r != nil && len(r.Inherited) > 0 {
 		text += "\nThese came from the other region, and must be set again here: " + strings.Join(r.DescribeInherited(), ", ") + ".\n"

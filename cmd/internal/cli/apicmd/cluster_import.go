@@ -5,6 +5,7 @@ import (
 
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/controlapi"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/exit"
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/managed"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/usage"
 	"github.com/redoubtdb/redoubt/control/wire"
 )
@@ -43,7 +44,7 @@ password, given in the URL, in --from-password-file or in REDOUBT_FROM_PASSWORD.
 	f.BoolVar(&in.SkipUnsupported, "skip-unsupported", false, "skip unsupported data, such as module values")
 	f.BoolVar(&in.SkipUnsupportedIndexes, "skip-unsupported-indexes", false, "skip and list search indexes that cannot be imported, but no keys")
 	w, a := controlapi.AddWait(cmd), controlapi.AddFlags(cmd)
-	cmd.RunE = runImport(a, w, func(c Call) (*wire.Import, error) { return c.StartImport(in, w.Wait) })
+	cmd.RunE = runImport(a, w, func(c managed.Call) (*wire.Import, error) { return c.StartImport(in, w.Wait) })
 	return cmd
 }
 
@@ -54,7 +55,7 @@ func newClusterImportShow() *cobra.Command {
 		Example: "  redoubt cluster import show main", Args: usage.OneArg("name"),
 	}
 	a := controlapi.AddFlags(cmd)
-	cmd.RunE = runImport(a, nil, func(c Call) (*wire.Import, error) { return c.client.Clusters.Import(c.cmd.Context(), c.cluster) })
+	cmd.RunE = runImport(a, nil, managed.Call.Import)
 	return cmd
 }
 
@@ -73,7 +74,7 @@ keeps replicating.
 	cmd.Flags().BoolVar(&in.Force, "force", false, "if the sources are lost: enable writes on the cluster even though it may lack their last writes")
 	cmd.Flags().BoolVar(&in.WritersStopped, "writers-stopped", false, "confirm that all writers are stopped, so the sources are not paused; for sources that do not allow PSYNC or CLIENT PAUSE")
 	w, a := controlapi.AlwaysWait(cmd), controlapi.AddFlags(cmd)
-	cmd.RunE = runImport(a, w, func(c Call) (*wire.Import, error) { return c.SwitchImport(in) })
+	cmd.RunE = runImport(a, w, func(c managed.Call) (*wire.Import, error) { return c.SwitchImport(in) })
 	return cmd
 }
 
@@ -84,18 +85,18 @@ func newClusterImportCancel() *cobra.Command {
 		Example: "  redoubt cluster import cancel main", Args: usage.OneArg("name"),
 	}
 	w, a := controlapi.AlwaysWait(cmd), controlapi.AddFlags(cmd)
-	cmd.RunE = runImport(a, w, func(c Call) (*wire.Import, error) { return c.CancelImport() })
+	cmd.RunE = runImport(a, w, func(c managed.Call) (*wire.Import, error) { return c.CancelImport() })
 	return cmd
 }
 
 // runImport returns a RunE that prints the import after a step.
-func runImport(a *controlapi.Options, w *controlapi.Waiter, step func(Call) (*wire.Import, error)) func(*cobra.Command, []string) error {
-	return runCall(a, w, func(c Call) error {
+func runImport(a *controlapi.Options, w *controlapi.Waiter, step func(managed.Call) (*wire.Import, error)) func(*cobra.Command, []string) error {
+	return managed.Run(a, w, func(c managed.Call) error {
 		now, err := step(c)
 		if err != nil {
 			return err
 		}
-		return c.PrintImport(now, ImportCommands{
+		return c.PrintImport(now, managed.ImportCommands{
 			Show:   "redoubt cluster import show",
 			Switch: "redoubt cluster import switch", SwitchStopped: "redoubt cluster import switch --writers-stopped",
 		})

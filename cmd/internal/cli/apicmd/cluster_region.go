@@ -1,13 +1,11 @@
 package apicmd
 
 import (
-	"fmt"
-	"strings"
-
 	"github.com/spf13/cobra"
 
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/controlapi"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/exit"
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/managed"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/usage"
 )
 
@@ -18,13 +16,13 @@ This is the former spelling of "redoubt standby", "switchover" and "promote".
 
 `+exit.Help)
 	var allow bool
-	switchover := regionChangeCommand(func(c Call, generation uint64) error { return c.Switchover(generation, 0, allow) }, "switchover",
+	switchover := regionChangeCommand(func(c managed.Call, generation uint64) error { return c.Switchover(generation, 0, allow) }, "switchover",
 		"Exchange the roles of the two regions without losing a write",
 		"Starts a switchover in either region, and waits for it. Both control planes must be\nrunning. They cancel it if it is not decided within a minute.")
-	AddClientChangesFlag(switchover, &allow)
-	cancel := regionChangeCommand(Call.CancelSwitchover, "cancel",
+	managed.AddClientChangesFlag(switchover, &allow)
+	cancel := regionChangeCommand(managed.Call.CancelSwitchover, "cancel",
 		"Cancel a switchover that is not decided yet", "Cancels a switchover, so that the primary region accepts writes again.")
-	detach := regionChangeCommand(Call.Detach, "detach",
+	detach := regionChangeCommand(managed.Call.Detach, "detach",
 		"End the pair of two regions", "Ends the pair. The primary continues alone, and the standby stays read-only.")
 	cmd.Hidden = true
 	cmd.AddCommand(newClusterRegionShow(), switchover, cancel, newClusterRegionPromote(), detach)
@@ -41,7 +39,7 @@ func regionCommand(verb, short, long string) *cobra.Command {
 func newClusterRegionShow() *cobra.Command {
 	cmd := regionCommand("show", "Show a cluster's role and the lag of its mirror", "Shows this region's role, the mirror's lag, and any switchover or promotion in progress.")
 	a := controlapi.AddFlags(cmd)
-	cmd.RunE = runCall(a, nil, Call.ShowRegion)
+	cmd.RunE = managed.Run(a, nil, managed.Call.ShowRegion)
 	return cmd
 }
 
@@ -49,10 +47,10 @@ func addGenerationFlag(cmd *cobra.Command) *uint64 {
 	return cmd.Flags().Uint64("if-generation", 0, "fail unless the pair is in this generation (default: the current one)")
 }
 
-func regionChangeCommand(change func(Call, uint64) error, verb, short, long string) *cobra.Command {
+func regionChangeCommand(change func(managed.Call, uint64) error, verb, short, long string) *cobra.Command {
 	cmd := regionCommand(verb, short, long)
 	generation, w, a := addGenerationFlag(cmd), controlapi.AlwaysWait(cmd), controlapi.AddFlags(cmd)
-	cmd.RunE = runCall(a, w, func(c Call) error { return change(c, *generation) })
+	cmd.RunE = managed.Run(a, w, func(c managed.Call) error { return change(c, *generation) })
 	return cmd
 }
 
@@ -65,21 +63,8 @@ func newClusterRegionPromote() *cobra.Command {
 	dryRun := cmd.Flags().Bool("dry-run", false, "only show how far the data reaches")
 	yes := cmd.Flags().Bool("yes", false, "do not ask for confirmation")
 	generation, w, a := addGenerationFlag(cmd), controlapi.AlwaysWait(cmd), controlapi.AddFlags(cmd)
-	cmd.RunE = runCall(a, w, func(c Call) error {
-		return c.Promote(Promotion{AllowDataLoss: *allow, AllowKeyLoss: *evict, DryRun: *dryRun, Yes: *yes}, *generation)
+	cmd.RunE = managed.Run(a, w, func(c managed.Call) error {
+		return c.Promote(managed.Promotion{AllowDataLoss: *allow, AllowKeyLoss: *evict, DryRun: *dryRun, Yes: *yes}, *generation)
 	})
 	return cmd
-}
-
-// region describes the cluster's role between two regions, or returns "".
-func (s clusterState) region() string {
-	r := s.Region
-	if r == nil {
-		return ""
-	}
-	text := fmt.Sprintf("%s, generation %d", r.Role, r.Generation)
-	if len(r.Inherited) > 0 {
-		text += "; inherited: " + strings.Join(r.DescribeInherited(), ", ")
-	}
-	return text
 }

@@ -7,12 +7,13 @@ import (
 
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/controlapi"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/exit"
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/resource"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/usage"
 	apiclient "github.com/redoubtdb/redoubt/control/client"
 	"github.com/redoubtdb/redoubt/control/spec"
 )
 
-func newClusterRestart(r *resourceCommands[spec.Cluster, spec.Cluster]) *cobra.Command {
+func newClusterRestart(r *resource.Kind[spec.Cluster, spec.Cluster]) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "restart NAME", Short: "Restart a cluster's nodes one at a time",
 		Long: `Restarts each replica, and then the primary after a planned failover. The nodes start with
@@ -34,7 +35,7 @@ memory for a second one. In cluster mode, it then restarts and takes its shard b
 		if err != nil {
 			return err
 		}
-		return r.changed(cmd, c, a, w, args[0], next, "is restarting", "was restarted")
+		return r.Changed(cmd, c, a, w, args[0], next, "is restarting", "was restarted")
 	})
 	return cmd
 }

@@ -9,11 +9,10 @@ import (
 
 	"github.com/spf13/pflag"
 
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/managed"
 	"github.com/redoubtdb/redoubt/control/spec"
 	"github.com/redoubtdb/redoubt/internal/control/snippet"
 )
-
-const snippetHint = "For its unit or container, add --sidecar. For code that connects without it, add --client.\n"
 
 // snippetOptions are the flags with which `cluster connection` prints a file instead of a description.
 type snippetOptions struct {
@@ -51,24 +50,24 @@ func (o *snippetOptions) check(set *pflag.FlagSet, hasCluster bool) error {
 }
 
 // render returns "" if no snippet is wanted.
-func (o *snippetOptions) render(conn clusterConnection) (string, error) {
+func (o *snippetOptions) render(conn managed.Connection) (string, error) {
 	switch {
 	case o.sidecar != "":
-		return snippet.Sidecar(o.sidecar, conn.cluster, o.image)
+		return snippet.Sidecar(o.sidecar, conn.Cluster, o.image)
 	case o.client == "":
 		return "", nil
 	case conn.OneNode:
-		return "", fmt.Errorf("cluster %s has no endpoint that follows a failover: use --sidecar, or give the --ports ranges of all machines free ports in common", conn.cluster.Name)
+		return "", fmt.Errorf("cluster %s has no endpoint that follows a failover: use --sidecar, or give the --ports ranges of all machines free ports in common", conn.Cluster.Name)
 	}
-	user := cmp.Or(o.user, conn.cluster.Name)
+	user := cmp.Or(o.user, conn.Cluster.Name)
 	if o.user == "" && len(conn.Users) == 1 {
 		user = conn.Users[0]
 	}
 	if !slices.Contains(conn.Users, user) {
-		return "", fmt.Errorf("--user must name a user of cluster %s, which has %s", conn.cluster.Name, cmp.Or(strings.Join(conn.Users, ", "), "none"))
+		return "", fmt.Errorf("--user must name a user of cluster %s, which has %s", conn.Cluster.Name, cmp.Or(strings.Join(conn.Users, ", "), "none"))
 	}
 	if user == spec.DefaultUser { // it has no password
 		user = ""
 	}
-	return snippet.Client(o.client, conn.cluster, user)
+	return snippet.Client(o.client, conn.Cluster, user)
 }

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/managed"
 	"github.com/redoubtdb/redoubt/control/spec"
 )
 
@@ -32,7 +33,7 @@ func TestSnippetFlags(t *testing.T) {
 }
 
 func TestSnippetLogin(t *testing.T) {
-	conn := describeConnection(spec.Cluster{Name: "shop"}, spec.ClusterStatus{ClusterEndpoint: spec.Endpoint{Address: "a", Port: 7}}, "")
+	conn := managed.DescribeConnection(spec.Cluster{Name: "shop"}, spec.ClusterStatus{ClusterEndpoint: spec.Endpoint{Address: "a", Port: 7}}, "")
 	for _, c := range []struct {
 		users, flag, want string
 		oneNode           bool

@@ -12,6 +12,7 @@ import (
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/controlapi"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/exit"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/output"
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/resource"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/usage"
 	apiclient "github.com/redoubtdb/redoubt/control/client"
 	"github.com/redoubtdb/redoubt/control/fleet"
@@ -53,8 +54,8 @@ address, the total memory available to nodes, and the installed engine versions.
 			rows = append(rows, []string{h.ID, h.AZ, h.Address, h.Memory.Human(), fmt.Sprintf("%d-%d", h.FirstPort, h.LastPort),
 				strings.Join(h.Engines, ", "), output.Duration(time.Since(h.Started)), hostState(h)})
 		}
-		if h := readHealth(cmd.Context(), c); len(h.Machines) > 0 {
-			addHealth(rows, h, wire.Health.OfMachine)
+		if h := resource.ReadHealth(cmd.Context(), c); len(h.Machines) > 0 {
+			resource.AddHealth(rows, h, wire.Health.OfMachine)
 		}
 		return output.Table(cmd.OutOrStdout(), rows)
 	})

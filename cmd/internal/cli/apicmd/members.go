@@ -12,6 +12,8 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/managed"
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/resource"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/usage"
 	apiclient "github.com/redoubtdb/redoubt/control/client"
 	"github.com/redoubtdb/redoubt/control/spec"
@@ -128,7 +130,9 @@ func createUser(cmd *cobra.Command, c *apiclient.Client, in wire.UserInput) (mad
 	if in.Authentication != spec.NoPassword && !cmd.Flags().Changed("password-file") {
 		password := rand.Text()
 		in.Passwords = []wire.Secret{wire.Secret(password)}
-		report = func(w io.Writer) { printLogin(w, cluster.Spec, readClusterStatus(cluster), in.Name, password) }
+		report = func(w io.Writer) {
+			managed.PrintLogin(w, cluster.Spec, managed.ReadClusterStatus(cluster), in.Name, password)
+		}
 	}
 	acl := cluster.Spec.ACLName
 	made, err = c.Users.Create(ctx, in)
@@ -173,5 +177,5 @@ func joinACL(cmd *cobra.Command, c *apiclient.Client, acl, user string) error {
 		return err
 	}
 	fields := map[string]any{"user_names": append(now.Spec.UserNames, user)}
-	return patch(cmd, c.ACLs, acl, now.Version, fields, func(*wire.Resource[spec.ACL]) error { return nil })
+	return resource.Patch(cmd, c.ACLs, acl, now.Version, fields, func(*wire.Resource[spec.ACL]) error { return nil })
 }

@@ -18,6 +18,7 @@ import (
 
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/auditlog"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/connect"
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/daemon"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/exit"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/flags"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/output"
@@ -51,10 +52,10 @@ type agentOptions struct {
 	logSize             bytesize.Size
 	logFiles            int
 	stopNodes           bool
-	wrap                keyWrapOptions
+	wrap                daemon.KeyWrap
 	relayCert, relayKey string
 	audit               auditlog.Options // of nodes
-	metrics             metricsOptions
+	metrics             daemon.Metrics
 	logLevel, logFormat string
 }
 
@@ -140,11 +141,11 @@ func (o *agentOptions) addFlags(set *pflag.FlagSet) {
 	set.Var(&o.logSize, "log-size", "size at which a node's log file is rotated")
 	set.IntVar(&o.logFiles, "log-files", 4, "number of rotated log files to keep for each node")
 	set.BoolVar(&o.stopNodes, "stop-nodes-on-exit", false, "stop the nodes when the agent exits")
-	o.wrap.addFlags(set)
+	o.wrap.AddFlags(set)
 	set.StringVar(&o.relayCert, "relay-etcd-cert", "", "etcd client certificate file for the host's relay, issued for the name "+etcdauth.Relay+" (default: --etcd-cert)")
 	set.StringVar(&o.relayKey, "relay-etcd-key", "", "private key file for that certificate")
 	o.audit.AddFlags(set)
-	o.metrics.addFlags(set, "address for /metrics and /healthz of the agent and its nodes; /nodes lists the nodes for Prometheus's http_sd_configs")
+	o.metrics.AddFlags(set, "address for /metrics and /healthz of the agent and its nodes; /nodes lists the nodes for Prometheus's http_sd_configs")
 	set.StringVar(&o.logLevel, "log-level", "info", "log level of the agent and its nodes: debug, info, warn or error")
 	set.StringVar(&o.logFormat, "log-format", "text", "log format: text or json")
 	set.String(flags.Config, "", "YAML configuration file whose keys are flag names")
@@ -183,7 +184,7 @@ func (o *agentOptions) config(cmd *cobra.Command) (agent.Config, error) {
 	if err != nil {
 		return none, usage.Errorf(cmd, "%w", err)
 	}
-	if err := o.wrap.open(); err != nil {
+	if err := o.wrap.Open(); err != nil {
 		return none, usage.Errorf(cmd, "%w", err)
 	}
 	relayFlags, err := o.relayFlags()
@@ -218,7 +219,7 @@ func (o *agentOptions) config(cmd *cobra.Command) (agent.Config, error) {
 		Engines: engines, Version: node.Version(),
 		NodeFlags: flags, NodeSettings: o.nodeSettings, NodeEnv: nodeEnv, StopNodes: o.stopNodes, Grace: o.grace, HostTTL: o.hostTTL,
 		LogSize: int64(o.logSize), LogFiles: o.logFiles,
-		Keys: o.wrap.keys, RelayFlags: relayFlags, DialEtcd: o.dialAsNode, OpenStore: nodeStore(flags),
+		Keys: o.wrap.Keys, RelayFlags: relayFlags, DialEtcd: o.dialAsNode, OpenStore: nodeStore(flags),
 	}, nil
 }
 
@@ -238,8 +239,8 @@ func (o *agentOptions) relayFlags() (map[string]string, error) {
 	if o.floating != "" {
 		flags["floating-address"] = o.floating
 	}
-	if len(o.wrap.specs) > 0 {
-		flags["encryption-key"] = strings.Join(o.wrap.specs, ",")
+	if len(o.wrap.Specs) > 0 {
+		flags["encryption-key"] = strings.Join(o.wrap.Specs, ",")
 	}
 	if o.relayCert+o.relayKey == "" {
 		return flags, nil
@@ -247,7 +248,7 @@ func (o *agentOptions) relayFlags() (map[string]string, error) {
 	if o.relayCert == "" || o.relayKey == "" || o.conn.EtcdCert == "" {
 		return nil, errors.New("--relay-etcd-cert, --relay-etcd-key and --etcd-cert go together")
 	}
-	name, err := etcdUser(o.relayCert, o.relayKey)
+	name, err := daemon.EtcdUser(o.relayCert, o.relayKey)
 	if err != nil {
 		return nil, fmt.Errorf("--relay-etcd-cert: %w", err)
 	}
@@ -343,7 +344,7 @@ func runAgent(cmd *cobra.Command, o *agentOptions, cfg agent.Config) (err error)
 		return err
 	}
 	defer func() { err = errors.Join(err, connect.CloseEtcd(cli)) }()
-	if cfg.EtcdUser, err = etcdUser(o.conn.EtcdCert, o.conn.EtcdKey); err != nil {
+	if cfg.EtcdUser, err = daemon.EtcdUser(o.conn.EtcdCert, o.conn.EtcdKey); err != nil {
 		return fmt.Errorf("--etcd-cert: %w", err)
 	}
 	registry := metricsserver.NewRegistry()
@@ -354,7 +355,7 @@ func runAgent(cmd *cobra.Command, o *agentOptions, cfg agent.Config) (err error)
 		return err
 	}
 	defer func() { err = errors.Join(err, a.Close()) }()
-	m, err := o.metrics.start(ctx, registry, a.Healthy, a.Routes()...)
+	m, err := o.metrics.Start(ctx, registry, a.Healthy, a.Routes()...)
 	if err != nil {
 		return err
 	}

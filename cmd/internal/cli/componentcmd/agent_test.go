@@ -78,3 +78,16 @@ func TestAgentFlagErrors(t *testing.T) {
 		}
 	}
 }
+
+func TestAgentPassesAuditFlagsOn(t *testing.T) {
+	cfg, err := agentFrom(t, append(agentArgs, "--audit-log", "audit.jsonl", "--audit-store", "s3://audit/p")...)
+	path, _ := filepath.Abs("audit.jsonl")
+	if err != nil || cfg.NodeFlags["audit-log"] != path || cfg.NodeFlags["audit-store"] != "s3://audit/p" {
+		t.Errorf("%v, %v", cfg.NodeFlags, err)
+	}
+	for name := range cfg.NodeFlags {
+		if nodeFlagSet().Lookup(name) == nil {
+			t.Errorf("nodes have no flag %s", name)
+		}
+	}
+}

@@ -175,7 +175,7 @@ func TestNodeConfigIsHandedOn(t *testing.T) {
 			t.Errorf("%s is not in\n%s", line, b)
 		}
 	}
-	if o, _, err := nodeFrom(t, nil, nil, string(b)); err != nil || o.cfg.RequirePass != "0123" || !o.metrics.open || o.cfg.Databases != 100 {
+	if o, _, err := nodeFrom(t, nil, nil, string(b)); err != nil || o.cfg.RequirePass != "0123" || !o.metrics.Public || o.cfg.Databases != 100 {
 		t.Errorf("read by a node: %+v, %v", o, err)
 	}
 	write("az: a\nrequirepas: x\n")

@@ -44,9 +44,7 @@ func TestMembersFileReachesChildren(t *testing.T) {
 	if !slices.Equal(cli.Endpoints(), listed) {
 		t.Errorf("a node uses %v", cli.Endpoints())
 	}
-	for _, args := range [][]string{node.conn.Args(), (&controlOptions{conn: node.conn}).childFlags()} {
-		if !strings.Contains(fmt.Sprint(args), file) {
-			t.Errorf("a child process gets %q", args)
-		}
+	if args := node.conn.Args(); !strings.Contains(fmt.Sprint(args), file) {
+		t.Errorf("a child process gets %q", args)
 	}
 }

@@ -13,6 +13,7 @@ import (
 
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/auditlog"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/connect"
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/daemon"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/describe"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/exit"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/flags"
@@ -38,7 +39,7 @@ type nodeOptions struct {
 	tls                 tlsOptions
 	snapshots           SnapshotOptions
 	audit               auditlog.Options
-	metrics             metricsOptions
+	metrics             daemon.Metrics
 	logLevel, logFormat string
 	redis               flags.RedisConf
 }
@@ -118,7 +119,7 @@ func NewNode() *cobra.Command {
 // fields says where the value of each flag is stored.
 func (o *nodeOptions) fields() config.Fields {
 	return config.Join(
-		config.FieldsOf(&o.cfg), o.conn.Fields(), o.encryption.Fields(), o.tls.fields(), o.snapshots.Fields(), o.audit.Fields(), o.metrics.fields(),
+		config.FieldsOf(&o.cfg), o.conn.Fields(), o.encryption.Fields(), o.tls.fields(), o.snapshots.Fields(), o.audit.Fields(), o.metrics.Fields(),
 		config.Fields{"peer-store": &o.peerStores, "listen": &o.listen, "log-level": &o.logLevel, "log-format": &o.logFormat},
 	)
 }
@@ -217,7 +218,7 @@ func runNode(cmd *cobra.Command, o *nodeOptions) (err error) {
 	}
 	defer func() { err = errors.Join(err, n.Close()) }()
 	writes := &writable.Cached{Check: func(ctx context.Context) error { return writable.Shard(ctx, cli, cfg.Cluster, cfg.Shard) }}
-	m, err := o.metrics.start(ctx, registry, func() error { return node.CheckReady(n) },
+	m, err := o.metrics.Start(ctx, registry, func() error { return node.CheckReady(n) },
 		metricsserver.Route{Pattern: "GET /writable", Handler: writes, Health: true})
 	if err != nil {
 		return err

@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"strings"
 
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/daemon"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/flags"
 	"github.com/redoubtdb/redoubt/s3segments"
 )
@@ -16,7 +17,7 @@ func parsePeerStores(values []string) (stores []s3segments.Config, _ error) {
 		if name, location, _ := strings.Cut(text, "="); !strings.Contains(name, ":") {
 			text = location
 		}
-		store, err := parseMirrorStore(strings.TrimSpace(text))
+		store, err := daemon.ParseMirrorStore(strings.TrimSpace(text))
 		if err != nil {
 			return nil, fmt.Errorf("--peer-store %w", err)
 		}

@@ -4,75 +4,34 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"io"
 	"log/slog"
 	"net"
 	"os"
 
-	"github.com/spf13/cobra"
-	"github.com/spf13/pflag"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
-	"github.com/redoubtdb/redoubt/cmd/internal/cli/auditlog"
-	"github.com/redoubtdb/redoubt/cmd/internal/cli/connect"
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/daemon"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/flags"
 	"github.com/redoubtdb/redoubt/control/agent"
 	"github.com/redoubtdb/redoubt/control/fleet"
-	"github.com/redoubtdb/redoubt/internal/control/storeaccess"
 	"github.com/redoubtdb/redoubt/internal/crypto/tlsfiles"
 	"github.com/redoubtdb/redoubt/s3segments"
 )
 
-// parseAsChild reads flags and their --config file as a server's child does, which inherits no REDOUBT_ variables.
-func parseAsChild(ctx context.Context, addFlags func(*pflag.FlagSet), args ...string) (*cobra.Command, *flags.Sources, error) {
-	cmd := &cobra.Command{}
-	cmd.SetContext(ctx)
-	cmd.SetErr(io.Discard)
-	addFlags(cmd.Flags())
-	src := flags.NewSources(cmd.Flags())
-	src.Getenv = func(string) (string, bool) { return "", false }
-	if err := cmd.ParseFlags(args); err != nil {
-		return nil, nil, err
-	}
-	return cmd, src, src.Fill(cmd)
-}
-
-// inFile names the file that an error probably comes from.
-func inFile(path string, err error) error {
-	if err == nil || path == "" {
-		return err
-	}
-	return fmt.Errorf("%s: %w", path, err)
-}
-
-func configOf(cmd *cobra.Command) string { return cmd.Flags().Lookup(flags.Config).Value.String() }
-
-// RehearseControl returns why `redoubt control` would not start with these flags. It contacts nothing.
-func RehearseControl(ctx context.Context, args []string) error {
-	var o controlOptions
-	cmd, _, err := parseAsChild(ctx, o.addFlags, args...)
-	if err != nil {
-		return err
-	}
-	if o.storeAccess != (storeAccessOptions{}) {
-		_, err = storeaccess.ParsePoint(o.storeAccess.point, o.storeAccess.role, o.conn.Store)
-	}
-	return inFile(configOf(cmd), cmp.Or(o.check(cmd), err, o.metrics.check(), tryAudit(cmd, o.access.audit, &o.conn)))
-}
-
-// RehearseAgent is RehearseControl for `redoubt agent` and the nodes that are assigned to it.
+// RehearseAgent returns why `redoubt agent`, or a node that is assigned to it, would not start with these flags. It
+// contacts nothing.
 func RehearseAgent(ctx context.Context, args []string, nodes []fleet.Assignment) error {
 	var o agentOptions
-	cmd, _, err := parseAsChild(ctx, o.addFlags, args...)
+	cmd, _, err := daemon.ParseAsChild(ctx, o.addFlags, args...)
 	if err != nil {
 		return err
 	}
 	cfg, err := o.config(cmd)
-	if err = cmp.Or(err, o.metrics.check(), tryAudit(cmd, o.audit, &o.conn), tryBind(o.bind)); err != nil {
-		return inFile(configOf(cmd), err)
+	if err = cmp.Or(err, o.metrics.Check(), daemon.TryAudit(cmd, o.audit, &o.conn), tryBind(o.bind)); err != nil {
+		return daemon.InFile(daemon.ConfigOf(cmd), err)
 	}
 	file := o.nodeConfig
-	if _, _, err := parseAsChild(ctx, new(nodeOptions).addFlags, "--"+flags.Config, file); err != nil { // this names the line
+	if _, _, err := daemon.ParseAsChild(ctx, new(nodeOptions).addFlags, "--"+flags.Config, file); err != nil { // this names the line
 		return err
 	}
 	bare := cfg
@@ -80,7 +39,7 @@ func RehearseAgent(ctx context.Context, args []string, nodes []fleet.Assignment)
 	if bare.NodeFlags, err = o.nodeFlags(); err != nil {
 		return err
 	}
-	return inFile(file, rehearseNodes(ctx, cfg, bare, nodes))
+	return daemon.InFile(file, rehearseNodes(ctx, cfg, bare, nodes))
 }
 
 // rehearseNodes ignores nodes that also fail with bare, which lacks the host's settings: a broken cluster must not block
@@ -103,11 +62,11 @@ func rehearseNodes(ctx context.Context, cfg, bare agent.Config, nodes []fleet.As
 func rehearseNode(ctx context.Context, host agent.Config, a fleet.Assignment) error {
 	var o nodeOptions
 	text, noFile := host.NodeFile(a)
-	cmd, src, err := parseAsChild(ctx, o.addFlags)
+	cmd, src, err := daemon.ParseAsChild(ctx, o.addFlags)
 	if err = cmp.Or(noFile, err); err != nil {
 		return err
 	}
-	if err := cmp.Or(src.FillFromText(cmd, text), o.check(cmd), o.metrics.check(), tryAudit(cmd, o.audit, &o.conn)); err != nil {
+	if err := cmp.Or(src.FillFromText(cmd, text), o.check(cmd), o.metrics.Check(), daemon.TryAudit(cmd, o.audit, &o.conn)); err != nil {
 		return err
 	}
 	cfg, err := o.config(cmd)
@@ -118,15 +77,6 @@ func rehearseNode(ctx context.Context, host agent.Config, a fleet.Assignment) er
 	_, noKey := o.encryption.Open(cmd)
 	_, noPeers := parsePeerStores(o.peerStores)
 	return cmp.Or(noKey, noPeers, cfg.Check(), tryTLS(cfg.TLS.Files))
-}
-
-// tryAudit creates the log's file if that is missing, but writes no event.
-func tryAudit(cmd *cobra.Command, o auditlog.Options, conn *connect.Options) error {
-	l, err := o.Open(cmd, conn, "check", slog.New(slog.DiscardHandler), nil)
-	if err != nil {
-		return err
-	}
-	return l.Close()
 }
 
 func tryBind(address string) error {

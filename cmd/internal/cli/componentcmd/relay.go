@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/connect"
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/daemon"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/exit"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/flags"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/output"
@@ -32,8 +33,8 @@ type relayOptions struct {
 	maxClients          int
 	only                clusterEndpointOptions
 	sidecar             sidecarOptions
-	wrap                keyWrapOptions
-	metrics             metricsOptions
+	wrap                daemon.KeyWrap
+	metrics             daemon.Metrics
 	logLevel, logFormat string
 }
 
@@ -90,7 +91,7 @@ func NewRelay() *cobra.Command {
 		if _, err := o.only.cluster(); err != nil && o.only != (clusterEndpointOptions{}) {
 			return usage.Errorf(cmd, "%w", err)
 		}
-		if err := o.wrap.open(); err != nil {
+		if err := o.wrap.Open(); err != nil {
 			return usage.Errorf(cmd, "%w", err)
 		}
 		return runRelay(cmd, &o)
@@ -109,8 +110,8 @@ func (o *relayOptions) addFlags(set *pflag.FlagSet) {
 	set.StringVar(&o.floating, "floating-address", "", "floating IP address, or its DNS name, to listen on as well as --bind")
 	set.IntVar(&o.maxClients, "maxclients", endpoint.DefaultMaxClients, "maximum number of client connections per port; 0 takes as many as the nodes admit")
 	o.only.addFlags(set)
-	o.wrap.addFlags(set)
-	o.metrics.addFlags(set, "address for /metrics and /healthz")
+	o.wrap.AddFlags(set)
+	o.metrics.AddFlags(set, "address for /metrics and /healthz")
 	set.StringVar(&o.logLevel, "log-level", "info", "log level: debug, info, warn or error")
 	set.StringVar(&o.logFormat, "log-format", "text", "log format: text or json")
 	set.String(flags.Config, "", "YAML configuration file whose keys are flag names")
@@ -142,14 +143,14 @@ func runRelay(cmd *cobra.Command, o *relayOptions) (err error) {
 	if err != nil {
 		return err
 	}
-	r.Keys = o.wrap.keys
+	r.Keys = o.wrap.Keys
 	return errors.Join(o.serve(ctx, registry, r.Healthy, func() { r.Run(ctx) }, relayguard.Route(r.Withdraw)), r.Close())
 }
 
 // serve offers metrics and the health check while run runs.
 func (o *relayOptions) serve(ctx context.Context, registry *prometheus.Registry, healthy func() error, run func(), routes ...metricsserver.Route) error {
 	registry.MustRegister(o.conn.CertificateMetrics(certexpiry.File("cluster-endpoint-cert", o.only.certFile)))
-	m, err := o.metrics.start(ctx, registry, healthy, routes...)
+	m, err := o.metrics.Start(ctx, registry, healthy, routes...)
 	if err != nil {
 		return err
 	}

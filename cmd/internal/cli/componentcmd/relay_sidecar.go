@@ -124,7 +124,7 @@ func runSidecar(cmd *cobra.Command, o *relayOptions) error {
 	if err != nil {
 		return err
 	}
-	m, err := o.metrics.start(cmd.Context(), registry, s.Healthy)
+	m, err := o.metrics.Start(cmd.Context(), registry, s.Healthy)
 	if err == nil {
 		<-cmd.Context().Done()
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/auditlog"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/clitest"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/connect"
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/daemon"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/exit"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/flags"
 	"github.com/redoubtdb/redoubt/internal/crypto/tlsfiles"
@@ -122,7 +123,7 @@ func TestSourcesReachTheirFields(t *testing.T) {
 			ReplicaFreshReads: true, NoEventLoops: true, EnableDebugCommand: "local", Databases: 5,
 			MaxClients: 6, MaxMemory: "8mb", MaxMemoryPolicy: "allkeys-lru", MaxMemoryClients: "7mb",
 		},
-		listen: ":1", snapshots: SnapshotOptions{Percentage: 50, MinLog: 9 << 20, Age: 3 * time.Hour, Keep: 4, Retention: snapshot.Retention{For: 48 * time.Hour, MaxBytes: 5 << 30}}, metrics: metricsOptions{listen: ":3", tokenFile: "tf", open: true}, logLevel: "info", logFormat: "json",
+		listen: ":1", snapshots: SnapshotOptions{Percentage: 50, MinLog: 9 << 20, Age: 3 * time.Hour, Keep: 4, Retention: snapshot.Retention{For: 48 * time.Hour, MaxBytes: 5 << 30}}, metrics: daemon.Metrics{Listen: ":3", TokenFile: "tf", Public: true}, logLevel: "info", logFormat: "json",
 		tls: tlsOptions{port: 8, announce: ":9", files: tlsfiles.Server{
 			CertFile: "tc", KeyFile: "tk", CACertFile: "tca", AuthClients: "optional", Protocols: "TLSv1.3", Ciphers: "x",
 		}},

@@ -12,9 +12,9 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/auditlog"
-	"github.com/redoubtdb/redoubt/cmd/internal/cli/componentcmd"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/connect"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/controlapi"
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/controlcmd"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/exit"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/flags"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/output"
@@ -84,7 +84,7 @@ func (t *etcdTarget) addFlags(cmd *cobra.Command) {
 		t.conn.AddEtcdFlags(set)
 	}
 	t.audit.AddDirectFlags(cmd, set)
-	t.api.Sources = flags.NewSources(set, append(componentcmd.ControlFlagNames(), flags.NodeNames()...)...)
+	t.api.Sources = flags.NewSources(set, append(controlcmd.FlagNames(), flags.NodeNames()...)...)
 	usage.SeparateFlags(cmd, set, "Connection flags:")
 	cmd.Flags().AddFlagSet(set)
 }

@@ -7,9 +7,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/redoubtdb/redoubt/cmd/internal/cli/apicmd"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/describe"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/exit"
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/managed"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/output"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/target"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/usage"
@@ -91,9 +91,9 @@ replica takes over automatically when the primary's lease expires.
 
 func failOverManaged(cmd *cobra.Command, s *target.Session, to string, timeout time.Duration) error {
 	if !cmd.Flags().Changed("timeout") {
-		timeout = apicmd.DefaultTimeout // the request may wait for another operation, and does not expire
+		timeout = managed.DefaultTimeout // the request may wait for another operation, and does not expire
 	}
-	call, in := apicmd.For(cmd, s, timeout), wire.Failover{Shard: s.Shard, To: to}
+	call, in := managed.For(cmd, s, timeout), wire.Failover{Shard: s.Shard, To: to}
 	if to == "" && !s.Select(target.AllUnlessSet).Only {
 		switch shards, err := call.Shards(); {
 		case err != nil:

@@ -13,9 +13,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/redoubtdb/redoubt/cmd/internal/cli/apicmd"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/exit"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/flags"
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/managed"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/target"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/usage"
 	"github.com/redoubtdb/redoubt/etcdfence"
@@ -91,7 +91,7 @@ To import files, use "redoubt snapshot import".
 	flags.AddAlias(f, "abort", "cancel")
 	f.BoolVar(&o.background, "background", false, "let the control plane run the import, and return once it has connected to the source")
 	f.BoolVar(&o.status, "status", false, "show the phase, keys, throughput and lag of the control plane's import")
-	f.DurationVar(&o.timeout, "timeout", apicmd.DefaultTimeout, "maximum time to wait for the control plane's import")
+	f.DurationVar(&o.timeout, "timeout", managed.DefaultTimeout, "maximum time to wait for the control plane's import")
 	o.asJSON = f.Bool("json", false, "print the control plane's import as JSON")
 	o.source, o.target = AddServerFlags(f, "from", "the source"), AddServerFlags(f, "to", "the cluster")
 	t := target.AddVerbFlags(cmd, o.verb())

@@ -5,9 +5,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/redoubtdb/redoubt/cmd/internal/cli/apicmd"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/connect"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/flags"
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/managed"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/target"
 	"github.com/redoubtdb/redoubt/control/wire"
 )
@@ -47,7 +47,7 @@ func (o *options) controlPlaneImports(cmd *cobra.Command, s *target.Session, _ [
 
 // runManaged lets the control plane do the work.
 func (o *options) runManaged(cmd *cobra.Command, s *target.Session) error {
-	call := apicmd.For(cmd, s, o.timeout)
+	call := managed.For(cmd, s, o.timeout)
 	now, err := o.request(cmd.Context(), s, call)
 	switch {
 	case err != nil:
@@ -55,13 +55,13 @@ func (o *options) runManaged(cmd *cobra.Command, s *target.Session) error {
 	case (o.end || o.abort) && !*o.asJSON:
 		return o.printEnded(cmd)
 	}
-	return call.PrintImport(now, apicmd.ImportCommands{
+	return call.PrintImport(now, managed.ImportCommands{
 		Show:   "redoubt import --status --cluster",
 		Switch: "redoubt import --switch --cluster", SwitchStopped: "redoubt import --switch --writers-stopped --cluster",
 	})
 }
 
-func (o *options) request(ctx context.Context, s *target.Session, call apicmd.Call) (now *wire.Import, err error) {
+func (o *options) request(ctx context.Context, s *target.Session, call managed.Call) (now *wire.Import, err error) {
 	switch {
 	case o.status:
 		return s.API.Clusters.Import(ctx, s.Conn.Cluster)

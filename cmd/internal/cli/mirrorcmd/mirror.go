@@ -7,8 +7,8 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"github.com/redoubtdb/redoubt/cmd/internal/cli/componentcmd"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/connect"
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/daemon"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/exit"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/flags"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/output"
@@ -39,7 +39,7 @@ type options struct {
 	config mirror.Config
 
 	once, forget        bool
-	metrics             componentcmd.Metrics
+	metrics             daemon.Metrics
 	logLevel, logFormat string
 }
 
@@ -85,7 +85,7 @@ func (o *options) addFlags(set *pflag.FlagSet) {
 	set.StringVar(&o.config.TempDir, "temp-dir", "", "directory that holds a snapshot's file until it is uploaded (default: the system's temporary directory)")
 	set.BoolVar(&o.once, "once", false, "copy what is sealed now, and exit")
 	set.BoolVar(&o.forget, "forget", false, "remove a stopped mirror from the status and the metrics, and exit; its objects stay")
-	o.metrics.AddFlags(set)
+	o.metrics.AddFlags(set, "address for /metrics and /healthz")
 	set.StringVar(&o.logLevel, "log-level", "info", "log level: debug, info, warn or error")
 	set.StringVar(&o.logFormat, "log-format", "text", "log format: text or json")
 }

@@ -137,7 +137,7 @@ func copyOnce(ctx context.Context, w io.Writer, cfg mirror.Config) error {
 func (o *options) serve(ctx context.Context, cfg mirror.Config) (err error) {
 	c, registry := cfg.Source, prometheus.NewRegistry()
 	registry.MustRegister(mirror.Collector(c.Etcd, func() []string { return []string{c.Name} }))
-	metrics, err := o.metrics.Start(ctx, registry)
+	metrics, err := o.metrics.Start(ctx, registry, func() error { return nil })
 	if err != nil {
 		return err
 	}

@@ -7,10 +7,10 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/redoubtdb/redoubt/cmd/internal/cli/apicmd"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/connect"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/exit"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/flags"
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/managed"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/output"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/target"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/usage"
@@ -28,7 +28,7 @@ type command struct {
 	options region.Options
 	asJSON  *bool
 	verb    target.Verb
-	managed func(apicmd.Call) error // the command through the control plane
+	managed func(managed.Call) error // the command through the control plane
 	// check may refuse the direct route. It may be nil.
 	check func(context.Context, *target.Session) error
 }
@@ -55,7 +55,7 @@ func (c *command) runs(run func(context.Context, *region.Region) error) *cobra.C
 			return usage.Errorf(cmd, "all shards of a cluster have the same role; omit --shard")
 		}
 		if s.API != nil {
-			return c.managed(apicmd.For(cmd, s, apicmd.DefaultTimeout))
+			return c.managed(managed.For(cmd, s, managed.DefaultTimeout))
 		}
 		ctx, cancel := s.WhileRunning(cmd.Context())
 		defer cancel()

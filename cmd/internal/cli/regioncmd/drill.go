@@ -3,7 +3,7 @@ package regioncmd
 import (
 	"github.com/spf13/cobra"
 
-	"github.com/redoubtdb/redoubt/cmd/internal/cli/apicmd"
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/managed"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/target"
 )
 
@@ -15,8 +15,8 @@ same logins and CA file. It needs nothing from the primary region and cannot wri
 it, and the standby keeps following. Delete the copy with "redoubt cluster delete".`,
 		Example: `  redoubt standby drill --cluster shop`,
 	})
-	drill := apicmd.AddDrillFlags(c.Command)
+	drill := managed.AddDrillFlags(c.Command)
 	c.verb.Need = func([]string) target.Need { return target.OnlyAPI }
-	c.managed = func(call apicmd.Call) error { return call.Drill(drill) }
+	c.managed = func(call managed.Call) error { return call.Drill(drill) }
 	return c.runs(nil) // it has no direct route
 }

@@ -9,7 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/redoubtdb/redoubt/cmd/internal/cli/apicmd"
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/managed"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/output"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/usage"
 	"github.com/redoubtdb/redoubt/internal/jobs/region"
@@ -40,8 +40,8 @@ A promotion cannot be cancelled. If the command is interrupted, run it again.`,
 	asks := func() bool { return !*yes && !*c.asJSON && output.IsTerminal(c.OutOrStdout()) }
 	c.addGenerationFlag()
 	c.check = checkNotDeleted
-	c.managed = func(call apicmd.Call) error {
-		return call.Promote(apicmd.Promotion{AllowDataLoss: *allow, AllowKeyLoss: c.options.AllowKeyLoss, DryRun: *dryRun, Yes: !asks()}, c.options.Generation)
+	c.managed = func(call managed.Call) error {
+		return call.Promote(managed.Promotion{AllowDataLoss: *allow, AllowKeyLoss: c.options.AllowKeyLoss, DryRun: *dryRun, Yes: !asks()}, c.options.Generation)
 	}
 	return c.runs(func(ctx context.Context, r *region.Region) error {
 		plan, err := r.PlanPromotion(ctx)

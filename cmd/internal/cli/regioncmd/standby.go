@@ -8,8 +8,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/redoubtdb/redoubt/cmd/internal/cli/apicmd"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/exit"
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/managed"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/output"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/usage"
 	"github.com/redoubtdb/redoubt/internal/jobs/region"
@@ -50,9 +50,9 @@ then has what was mirrored, and "redoubt promote" makes it an independent cluste
 	c.addOtherFlags("from")
 	alone := c.Flags().Bool("from-mirror", false, "use only the mirror in this region's bucket, because its source is gone")
 	c.verb.DirectFlags = append(c.verb.DirectFlags, "from-mirror")
-	standby := apicmd.AddStandbyFlags(c.Command)
+	standby := managed.AddStandbyFlags(c.Command)
 	c.verb.APIFlags = standby.Flags
-	c.managed = func(call apicmd.Call) error { return call.CreateStandby(standby) }
+	c.managed = func(call managed.Call) error { return call.CreateStandby(standby) }
 	return c.runs(func(ctx context.Context, r *region.Region) error {
 		if *alone {
 			return c.adoptMirror(ctx, r)
@@ -94,7 +94,7 @@ it also shows the other region's phase. "redoubt status" shows the lag.`,
 		Example: `  redoubt standby status --dir west`,
 	})
 	c.addOtherFlags("peer")
-	c.managed = apicmd.Call.ShowRegion
+	c.managed = managed.Call.ShowRegion
 	return c.runs(func(ctx context.Context, r *region.Region) error {
 		s, err := r.Status(ctx)
 		if err != nil {
@@ -142,13 +142,13 @@ delete the standby and create a new one.`,
 	c.Flags().Bool("dry-run", false, "check the request and print its effects, but change nothing")
 	c.addGenerationFlag()
 	c.addOtherFlags("peer")
-	c.managed = func(call apicmd.Call) error { return call.Detach(c.options.Generation) }
+	c.managed = func(call managed.Call) error { return call.Detach(c.options.Generation) }
 	return c.runs(func(ctx context.Context, r *region.Region) error {
 		s, err := c.request(ctx, r.PlanDetach)
 		if err != nil {
 			return err
 		}
-		return apicmd.ExplainDetach(c.Command, "", s.Phase, func() error { return c.detach(ctx, r) })
+		return managed.ExplainDetach(c.Command, "", s.Phase, func() error { return c.detach(ctx, r) })
 	})
 }
 

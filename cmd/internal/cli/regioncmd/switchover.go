@@ -6,7 +6,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/redoubtdb/redoubt/cmd/internal/cli/apicmd"
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/managed"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/target"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/usage"
 	"github.com/redoubtdb/redoubt/internal/jobs/region"
@@ -35,12 +35,12 @@ redoubt dev know it.`,
 	})
 	cancel := c.Flags().Bool("cancel", false, "cancel a switchover that is not yet decided")
 	c.Flags().DurationVar(&c.options.Timeout, "timeout", region.DefaultTimeout, "cancel the switchover unless it is decided within this time")
-	apicmd.AddClientChangesFlag(c.Command, &c.options.AllowClientChanges)
+	managed.AddClientChangesFlag(c.Command, &c.options.AllowClientChanges)
 	c.addGenerationFlag()
 	c.verb = target.Verb{Owned: isManagedStandby}
 	c.addOtherFlags("peer")
 	badTimeout := usage.Errorf(c.Command, "--timeout must be greater than 0")
-	c.managed = func(call apicmd.Call) error {
+	c.managed = func(call managed.Call) error {
 		switch {
 		case c.options.Timeout <= 0:
 			return badTimeout
@@ -64,7 +64,7 @@ redoubt dev know it.`,
 		s, err := c.request(ctx, do)
 		c.warn(found)
 		if err != nil {
-			return apicmd.ExplainInterruptedSwitchover(ctx, err)
+			return managed.ExplainInterruptedSwitchover(ctx, err)
 		}
 		return c.print(s, "The switchover is %s the %s, in generation %d.", outcome, s.Role, s.Generation)
 	})

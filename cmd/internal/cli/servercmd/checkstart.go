@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/componentcmd"
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/controlcmd"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/exit"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/flags"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/output"
@@ -61,7 +62,7 @@ func rehearse(ctx context.Context, c setup.StartCheck) error {
 		return err
 	}
 	agent, control := o.config(dir, next).ServiceFlags(next)
-	return cmp.Or(componentcmd.RehearseControl(ctx, control), componentcmd.RehearseAgent(ctx, agent, c.Nodes))
+	return cmp.Or(controlcmd.Rehearse(ctx, control), componentcmd.RehearseAgent(ctx, agent, c.Nodes))
 }
 
 // checkNodePorts refuses a range with which the agent would not start one of its nodes again.

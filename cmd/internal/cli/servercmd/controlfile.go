@@ -7,16 +7,16 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/auditlog"
-	"github.com/redoubtdb/redoubt/cmd/internal/cli/componentcmd"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/connect"
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/controlcmd"
 	"github.com/redoubtdb/redoubt/internal/server/home"
 	"github.com/redoubtdb/redoubt/internal/telemetry/audit"
 	"github.com/redoubtdb/redoubt/s3segments"
 )
 
 // controlSettings returns those that a server shares with its control plane.
-func controlSettings(state home.State) (componentcmd.ControlFile, error) {
-	file, err := componentcmd.ReadControlFile(state.Settings.ControlConfig)
+func controlSettings(state home.State) (controlcmd.File, error) {
+	file, err := controlcmd.ReadFile(state.Settings.ControlConfig)
 	if err != nil {
 		return file, err
 	}
@@ -56,7 +56,7 @@ func mirrorStores(state home.State) func(string) (s3segments.Config, error) {
 
 // peerStores returns server.Config.PeerStores. A mistake in the file must not stop the agent, and openAudit reports it.
 func peerStores(controlConfig string) []string {
-	file, err := componentcmd.ReadControlFile(controlConfig)
+	file, err := controlcmd.ReadFile(controlConfig)
 	if err != nil {
 		return nil
 	}

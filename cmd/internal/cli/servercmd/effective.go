@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/componentcmd"
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/controlcmd"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/flags"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/usage"
 	"github.com/redoubtdb/redoubt/control/wire"
@@ -64,7 +65,7 @@ func (o *options) ownSettings(s home.Settings) server.OwnSettings {
 			own.Defaults[name] = s.Default
 		}
 	}
-	control := componentcmd.ControlFlags()
+	control := controlcmd.Flags()
 	for _, name := range home.ControlOptions {
 		own.Defaults[name] = strings.Trim(control.Lookup(name).DefValue, "[]")
 	}

@@ -7,7 +7,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/redoubtdb/redoubt/cmd/internal/cli/componentcmd"
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/daemon"
 	"github.com/redoubtdb/redoubt/internal/server/home"
 	"github.com/redoubtdb/redoubt/internal/server/member"
 	"github.com/redoubtdb/redoubt/internal/server/setup"
@@ -31,6 +31,6 @@ func serveMetrics(ctx context.Context, dir home.Dir, conditions, probes promethe
 		certexpiry.CAFile("server-ca", dir.Path(home.CA)), certexpiry.CAFile("etcd-peer-ca", dir.Path(home.PeerCA)),
 	))
 	_, _, addr := setup.MetricsAddresses(state.Settings.MetricsListen)
-	m, err := componentcmd.ServeMetrics(ctx, addr, state.Settings.MetricsTokenFile, prometheus.Gatherers{registry, member.Metrics(ctx, dir)}, func() error { return *problem.Load() })
+	m, err := daemon.ServeMetrics(ctx, addr, state.Settings.MetricsTokenFile, prometheus.Gatherers{registry, member.Metrics(ctx, dir)}, func() error { return *problem.Load() })
 	return report, func() { _ = m.Close() }, err // it has nothing to flush
 }

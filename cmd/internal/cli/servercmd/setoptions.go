@@ -11,7 +11,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/auditlog"
-	"github.com/redoubtdb/redoubt/cmd/internal/cli/componentcmd"
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/controlcmd"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/flags"
 	"github.com/redoubtdb/redoubt/control/spec"
 	"github.com/redoubtdb/redoubt/internal/base/bytesize"
@@ -21,7 +21,7 @@ import (
 
 // addOptionFlags gives `redoubt server set` the flags for home.Options. All are text, so that each can be empty.
 func addOptionFlags(cmd *cobra.Command) {
-	set, control := cmd.Flags(), componentcmd.ControlFlags()
+	set, control := cmd.Flags(), controlcmd.Flags()
 	set.SortFlags = false
 	set.StringArray("mirror-store", nil, control.Lookup("mirror-store").Usage+"; NAME= removes one")
 	for _, name := range home.NodeOptions {
@@ -59,7 +59,7 @@ func readOptions(set *pflag.FlagSet, settings map[string]string) (err error) {
 		}
 		settings[home.MirrorStore+name] = strings.TrimSpace(location)
 	}
-	_, err = componentcmd.ControlFile{}.With(home.Shared{Options: home.Amendments{Settings: settings}.Options()})
+	_, err = controlcmd.File{}.With(home.Shared{Options: home.Amendments{Settings: settings}.Options()})
 	return err
 }
 
@@ -78,5 +78,5 @@ func optionValue(name, text string) (string, error) {
 			return "", fmt.Errorf("every server opens this file, so it needs an absolute path, not %q", text)
 		}
 	}
-	return flags.Canonical(componentcmd.ControlFlags(), name, text)
+	return flags.Canonical(controlcmd.Flags(), name, text)
 }

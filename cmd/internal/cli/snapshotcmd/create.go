@@ -8,9 +8,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/redoubtdb/redoubt/cmd/internal/cli/apicmd"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/exit"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/flags"
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/managed"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/nodeconn"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/output"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/target"
@@ -131,7 +131,7 @@ func (c *creation) run(cmd *cobra.Command, s *target.Session, _ []string) error 
 	case c.options.Name == "":
 		return usage.Errorf(cmd, "a control plane's snapshot needs a name")
 	}
-	return apicmd.For(cmd, s, managedTimeout).CreateSnapshot(c.options.Name, *c.tags)
+	return managed.For(cmd, s, managedTimeout).CreateSnapshot(c.options.Name, *c.tags)
 }
 
 // source selects the shard, or with whole all shards, and adopts the nodes' encryption.

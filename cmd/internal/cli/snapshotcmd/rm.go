@@ -9,8 +9,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/redoubtdb/redoubt/cmd/internal/cli/apicmd"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/exit"
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/managed"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/output"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/target"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/usage"
@@ -59,7 +59,7 @@ another process may be creating it. If that process has exited, use --force.
 	t := addTarget(cmd)
 	cmd.RunE = target.Run(t, func(cmd *cobra.Command, s *target.Session, args []string) error {
 		if s.API != nil {
-			return apicmd.For(cmd, s, apicmd.DefaultTimeout).DeleteSnapshot(args[0])
+			return managed.For(cmd, s, managed.DefaultTimeout).DeleteSnapshot(args[0])
 		}
 		remove := s.Repo().RemoveAbandoned
 		if !*force {

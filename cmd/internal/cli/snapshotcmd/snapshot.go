@@ -11,9 +11,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/redoubtdb/redoubt/cmd/internal/cli/apicmd"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/describe"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/exit"
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/managed"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/output"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/target"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/usage"
@@ -55,7 +55,7 @@ snapshots instead.
 	t.NoEtcd = true
 	cmd.RunE = target.Run(t, func(cmd *cobra.Command, s *target.Session, _ []string) error {
 		if s.API != nil {
-			return apicmd.For(cmd, s, apicmd.DefaultTimeout).ListSnapshots()
+			return managed.For(cmd, s, managed.DefaultTimeout).ListSnapshots()
 		}
 		all, err := s.Repo().List(cmd.Context())
 		if err != nil {
@@ -146,7 +146,7 @@ the manifest as stored.
 	t.NoEtcd = true
 	cmd.RunE = target.Run(t, func(cmd *cobra.Command, s *target.Session, args []string) error {
 		if s.API != nil {
-			return apicmd.For(cmd, s, apicmd.DefaultTimeout).ShowSnapshot(args[0])
+			return managed.For(cmd, s, managed.DefaultTimeout).ShowSnapshot(args[0])
 		}
 		m, err := s.Repo().Show(cmd.Context(), args[0])
 		if err != nil {

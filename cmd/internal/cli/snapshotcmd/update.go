@@ -3,8 +3,8 @@ package snapshotcmd
 import (
 	"github.com/spf13/cobra"
 
-	"github.com/redoubtdb/redoubt/cmd/internal/cli/apicmd"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/exit"
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/managed"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/output"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/target"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/usage"
@@ -26,7 +26,7 @@ func newSnapshotUpdate() *cobra.Command {
 	output.AddJSONFlag(cmd)
 	t := target.AddVerbFlags(cmd, target.Verb{APIFlags: []string{"tags"}, AnyCluster: true})
 	cmd.RunE = target.Run(t, func(cmd *cobra.Command, s *target.Session, args []string) error {
-		return apicmd.For(cmd, s, apicmd.DefaultTimeout).TagSnapshot(args[0], *tags)
+		return managed.For(cmd, s, managed.DefaultTimeout).TagSnapshot(args[0], *tags)
 	})
 	return cmd
 }

@@ -1,0 +1,132 @@
+package managed
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/flags"
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/output"
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/usage"
+	"github.com/redoubtdb/redoubt/control/spec"
+	"github.com/redoubtdb/redoubt/control/wire"
+	"github.com/redoubtdb/redoubt/internal/base/moment"
+	"github.com/redoubtdb/redoubt/internal/base/textfile"
+	"github.com/redoubtdb/redoubt/internal/jobs/importer"
+)
+
+// StartImport starts an import with the login of the --from-* flags. It returns once the control plane has connected
+// to the sources or, with whole, once the initial copy is complete.
+func (c Call) StartImport(in wire.NewImport, whole bool) (*wire.Import, error) {
+	if err := readImportLogin(c.cmd, &in); err != nil {
+		return nil, err
+	}
+	if _, err := c.client.Clusters.StartImport(c.cmd.Context(), c.cluster, in); err != nil {
+		return nil, err
+	}
+	if whole {
+		return c.AwaitImport(wire.ImportFollowing)
+	}
+	return c.AwaitImport(wire.ImportCopying)
+}
+
+// readImportLogin reads the files that flags name, and takes passwords out of the URLs.
+func readImportLogin(cmd *cobra.Command, in *wire.NewImport) error {
+	if len(in.Sources) == 0 {
+		return usage.Errorf(cmd, "--from must be given, such as redis://old.example.com:6379")
+	}
+	if path := cmd.Flag("from-password-file").Value.String(); path != "" {
+		password, err := textfile.ReadPassword(path)
+		if err != nil {
+			return usage.Errorf(cmd, "--from-password-file: %w", err)
+		}
+		in.Password = wire.Secret(password)
+	}
+	for flag, to := range map[string]*string{"from-ca": &in.CACertificate, "from-cert": &in.ClientCertificate, "from-key": (*string)(&in.ClientKey)} {
+		if path := cmd.Flag(flag).Value.String(); path != "" {
+			b, err := textfile.ReadPEM(path)
+			if err != nil {
+				return usage.Errorf(cmd, "--%s: %w", flag, err)
+			}
+			*to = strings.TrimRight(string(b), "\r\n")
+		}
+	}
+	for i, text := range in.Sources {
+		s, err := importer.ParseURL(text)
+		if err != nil {
+			return usage.Errorf(cmd, "--from: %w", err)
+		}
+		if spec.CheckImportSources([]string{text}) != nil { // the API takes only plain URLs
+			in.Sources[i] = s.URL()
+		}
+		if s.Password == "" {
+			continue
+		}
+		if in.Password != "" && string(in.Password) != s.Password {
+			return usage.Errorf(cmd, "all sources must use the same password: specify it once")
+		}
+		in.Password = wire.Secret(s.Password)
+	}
+	if in.Password == "" {
+		in.Password = wire.Secret(os.Getenv(flags.EnvName("from-password")))
+	}
+	return nil
+}
+
+// Import returns the cluster's import.
+func (c Call) Import() (*wire.Import, error) {
+	return c.client.Clusters.Import(c.cmd.Context(), c.cluster)
+}
+
+// SwitchImport performs the cutover.
+func (c Call) SwitchImport(in wire.SwitchImport) (*wire.Import, error) {
+	if _, err := c.client.Clusters.SwitchImport(c.cmd.Context(), c.cluster, in); err != nil {
+		return nil, err
+	}
+	return c.AwaitImport(wire.ImportSwitched)
+}
+
+// CancelImport deletes the copy and opens the cluster.
+func (c Call) CancelImport() (*wire.Import, error) {
+	if _, err := c.client.Clusters.CancelImport(c.cmd.Context(), c.cluster); err != nil {
+		return nil, err
+	}
+	return c.AwaitImport(wire.ImportCanceled)
+}
+
+// AwaitImport waits for a phase.
+func (c Call) AwaitImport(want wire.ImportPhase) (*wire.Import, error) {
+	ctx, cancel := context.WithTimeoutCause(c.cmd.Context(), c.waiter.Timeout, fmt.Errorf("timed out after %v", c.waiter.Timeout))
+	defer cancel()
+	p := output.NewProgress(c.cmd.ErrOrStderr(), "waiting")
+	defer p.Done()
+	return c.client.Clusters.WaitImport(ctx, c.cluster, want, func(i *wire.Import) { p.Set("%s", i) })
+}
+
+// ImportCommands are the command lines that continue an import, up to the cluster's name.
+type ImportCommands struct{ Show, Switch, SwitchStopped string }
+
+// PrintImport prints an import and its next step.
+func (c Call) PrintImport(i *wire.Import, run ImportCommands) error {
+	if *c.login.JSON {
+		return output.JSON(c.cmd.OutOrStdout(), i)
+	}
+	rows := [][2]string{{"cluster", i.Cluster}, {"sources", strings.Join(i.Sources, " ")}, {"import", i.String()}, {"last switch", i.SwitchError}}
+	for _, note := range i.Notes {
+		rows = append(rows, [2]string{"note", note})
+	}
+	if !i.PausedUntil.IsZero() {
+		rows = append(rows, [2]string{"paused", "writes on the sources are paused until " + moment.Format(i.PausedUntil) + ": shut them down before then"})
+	}
+	next := map[wire.ImportPhase]string{
+		wire.ImportCopying:   run.Show + " " + i.Cluster,
+		wire.ImportFollowing: run.Switch + " " + i.Cluster,
+		wire.ImportCopied:    "stop the writers, then: " + run.SwitchStopped + " " + i.Cluster,
+		wire.ImportSwitched:  "point your applications at the cluster",
+		wire.ImportFailed:    "fix the cause and start the import again, or cancel it",
+	}
+	return output.Details(c.cmd.OutOrStdout(), append(rows, [2]string{"next", next[i.Phase]}))
+}

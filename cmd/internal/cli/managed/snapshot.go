@@ -1,0 +1,50 @@
+package managed
+
+import (
+	"encoding/json"
+	"strconv"
+
+	"github.com/spf13/pflag"
+
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/output"
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/resource"
+	apiclient "github.com/redoubtdb/redoubt/control/client"
+	"github.com/redoubtdb/redoubt/control/spec"
+	"github.com/redoubtdb/redoubt/control/wire"
+)
+
+// Snapshots returns the commands of the snapshots that the control plane lists.
+func Snapshots() *resource.Kind[spec.Snapshot, spec.Snapshot] {
+	return &resource.Kind[spec.Snapshot, spec.Snapshot]{
+		Group: "cluster snapshot", One: "Snapshot", WithArticle: "a snapshot", Many: "snapshots", Async: true,
+		About:     "Creates a snapshot of a cluster's current state. The control plane builds it without\nputting load on the nodes, and verifies it before publishing it. It holds all shards at\none moment, also during resharding, and can be restored into any number of shards.",
+		Resources: func(c *apiclient.Client) *apiclient.Resources[spec.Snapshot, spec.Snapshot] { return c.Snapshots },
+		Blank:     func(name string) spec.Snapshot { return spec.Snapshot{Name: name} },
+		Flags:     func(f *pflag.FlagSet) { f.StringToString("tags", nil, "tags, as key=value pairs") },
+		CreateFlags: func(f *pflag.FlagSet) {
+			f.String("cluster-name", "", "cluster to take the snapshot of")
+		},
+		Examples: []string{"main --cluster-name shop --wait"}, Change: "--tags keep=yes",
+		Heads: []string{"NAME", "CLUSTER", "STATUS", "MADE", "SIZE", "KEYS"},
+		Row:   snapshotRow,
+	}
+}
+
+func snapshotFacts(status json.RawMessage) [][2]string {
+	s := spec.SnapshotStatus{Status: "requested"}
+	_ = json.Unmarshal(status, &s) // as in snapshotRow
+	rows := [][2]string{{"status", string(s.Status)}, {"reason", s.Reason}, {"size", s.Size.Human()}, {"keys", strconv.Itoa(s.Keys)}}
+	if !s.ExpiresAt.IsZero() {
+		rows = append(rows, [2]string{"expires", output.Time(s.ExpiresAt)})
+	}
+	for _, uri := range s.URIs {
+		rows = append(rows, [2]string{"file", uri})
+	}
+	return rows
+}
+
+func snapshotRow(r *wire.Resource[spec.Snapshot]) []string {
+	s := spec.SnapshotStatus{Status: "requested"}
+	_ = json.Unmarshal(r.Status, &s) // skip fields that a newer control plane encodes differently
+	return []string{r.Spec.Name, r.Spec.ClusterName, string(s.Status), output.Time(r.Created), s.Size.Human(), strconv.Itoa(s.Keys)}
+}
