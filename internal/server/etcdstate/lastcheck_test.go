@@ -45,7 +45,7 @@ func TestLastCheckSparesOnlyNeedlessWork(t *testing.T) {
 				}
 				return s
 			})
-			if settled != c.settled || c.last.SpaceIsFine() != c.space || c.last.Follows() != c.Follows {
+			if settled != c.settled || c.last.SpaceIsFine() != c.space || c.last.Follows() != c.follows {
 				t.Errorf("%s: settled %v, space is fine %v, follows %v", name, settled, c.last.SpaceIsFine(), c.last.Follows())
 			}
 		}
