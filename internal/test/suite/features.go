@@ -78,16 +78,16 @@ var features = []feature{
 		tests:   `TestGuide`,
 	},
 	{
-		name:    "redoubt server",
+		name: "redoubt server",
 		sources: `internal/server/ internal/bucket/bucketclock/ internal/jobs/childexit/ control/agent/ cmd/internal/cli/servercmd/
 			cmd/internal/cli/componentcmd/ cmd/internal/cli/controlcmd/ cmd/internal/cli/daemon/`,
-		tests:   `test/(servers|operator)/|installed`,
+		tests: `test/(servers|operator)/|installed`,
 	},
 	{
-		name:    "the control plane and Terraform",
+		name: "the control plane and Terraform",
 		sources: `control/ provider/ internal/control/storeaccess/ cmd/internal/cli/apicmd/ cmd/internal/cli/managed/ cmd/internal/cli/resource/
 			cmd/terraform-provider-redoubt/`,
-		tests:   `control|terraform|provider/|console|delet`,
+		tests: `control|terraform|provider/|console|delet`,
 	},
 	{
 		name:    "health",
