@@ -82,6 +82,18 @@ func sortedElements(ref keyspace.Ref) []Bytes {
 	if d.each == nil {
 		return nil
 	}
+
+	if !d.unordered {
+		args := make([]Bytes, 0, Length(ref))
+		d.each(ref, func(element ...[]byte) bool {
+			for _, arg := range element {
+				args = append(args, bytes.Clone(arg))
+			}
+			return true
+		})
+		return args
+	}
+
 	elements := make([][]Bytes, 0, Length(ref))
 	d.each(ref, func(element ...[]byte) bool {
 		own := make([]Bytes, len(element))
@@ -91,9 +103,7 @@ func sortedElements(ref keyspace.Ref) []Bytes {
 		elements = append(elements, own)
 		return true
 	})
-	if d.unordered {
-		slices.SortFunc(elements, func(a, b []Bytes) int { return bytes.Compare(a[0], b[0]) })
-	}
+	slices.SortFunc(elements, func(a, b []Bytes) int { return bytes.Compare(a[0], b[0]) })
 	return slices.Concat(elements...)
 }
 

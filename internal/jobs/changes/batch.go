@@ -2,6 +2,7 @@ package changes
 
 import (
 	"context"
+	"runtime/debug"
 	"time"
 )
 
@@ -17,6 +18,9 @@ const (
 	batchBytes   = 1 << 20
 	batchAge     = time.Second
 )
+
+// largeBatch is the size from which a batch's garbage matters more than the time to collect it.
+const largeBatch = 16 << 20
 
 // batcher fills batches.
 type batcher struct {
@@ -48,6 +52,11 @@ func (b *batcher) flush() error {
 	if b.From == b.To {
 		return nil
 	}
+	if b.bytes >= largeBatch {
+		// Otherwise the next large key would be copied before this one's copies have been collected.
+		defer debug.FreeOSMemory()
+	}
+
 	full := b.Batch
 	b.Batch, b.bytes = Batch{From: full.To, To: full.To}, 0
 	return b.deliver(full)

@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"net/http"
 	"net/url"
+	"runtime/debug"
 
 	apiclient "github.com/redoubtdb/redoubt/control/client"
 	"github.com/redoubtdb/redoubt/control/wire"
@@ -136,6 +137,10 @@ type sinkFeed struct {
 }
 
 func (f *sinkFeed) take(ctx context.Context, l apiclient.Line) (err error) {
+	if len(l.Change) >= largeLine {
+		defer collectEagerly()()
+	}
+
 	if l.Change != nil {
 		c, err := changes.ParseChange(l.Change)
 		if err != nil {
@@ -160,6 +165,20 @@ func (f *sinkFeed) take(ctx context.Context, l apiclient.Line) (err error) {
 	full := f.batch
 	f.batch, f.bytes = changes.Batch{From: full.To, To: full.To}, 0
 	return f.sink.Deliver(ctx, full)
+}
+
+// largeLine is the size from which the garbage of a change matters more than the time to collect it.
+const largeLine = 8 << 20
+
+// collectEagerly keeps the heap close to what is in use, until stop is called. A snapshot has a whole key in one line,
+// which is copied when it is read, parsed and printed. By default, the heap would grow to twice those copies.
+func collectEagerly() (stop func()) {
+	before := debug.SetGCPercent(20)
+	debug.FreeOSMemory()
+	return func() {
+		debug.FreeOSMemory()
+		debug.SetGCPercent(before)
+	}
 }
 
 // isTransient reports whether a control plane may accept the same request later.
