@@ -27,6 +27,7 @@
 //
 //	hosts/<host>                 fleet.Host, under the agent's lease
 //	draining/<host>              present while the host is drained
+//	unfit/<host>                 fleet.Unfitness, written by the host's server
 //	assigned/<host>/<node>       fleet.Assignment, written by the control plane
 //	status/<host>/<node>         fleet.Status, written by the agent
 //	preflight/<host>/<id>        fleet.Preflight and then its result, under the caller's lease

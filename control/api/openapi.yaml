@@ -1545,6 +1545,14 @@ components:
         agent: {type: string, description: Version of the agent}
         started: {$ref: "#/components/schemas/Time"}
         draining: {type: boolean}
+        unfit:
+          type: object
+          description: "Present while nodes on this server could not serve as primaries. New nodes go to it only if no other has room"
+          properties:
+            ports: {type: array, items: {type: integer}, description: "Ports to which most servers cannot connect"}
+            unreachable: {type: string, description: "The evidence for the first of those ports"}
+            no_bucket: {type: string, description: "The evidence that only this server cannot read the bucket"}
+            replace: {type: boolean, description: "Its replicas move to other servers that have room"}
         etcd_user: {type: string, description: "The name in the agent's etcd client certificate"}
         encryption_keys: {type: array, items: {type: string}, description: "Master keys with which the agent can decrypt private keys"}
     Operation:

@@ -16,7 +16,8 @@ func (f *Fleet) RemoveHost(ctx context.Context, host string) error {
 		return fmt.Errorf("fleet: %w", err)
 	}
 	// The lease stays, because an agent that loses it registers again.
-	if _, err := f.txn(ctx, "remove host", nil, []clientv3.Op{clientv3.OpDelete(hostKey(host)), clientv3.OpDelete(drainingKey(host))}, nil); err != nil {
+	deletes := []clientv3.Op{clientv3.OpDelete(hostKey(host)), clientv3.OpDelete(drainingKey(host)), clientv3.OpDelete(unfitKey(host))}
+	if _, err := f.txn(ctx, "remove host", nil, deletes, nil); err != nil {
 		return err
 	}
 	assigned, err := f.Assignments(ctx, host)

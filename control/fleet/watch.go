@@ -83,6 +83,7 @@ type kept interface {
 type whole struct {
 	hosts    *table[Host]
 	draining *table[bool]
+	unfit    *table[*Unfitness]
 	assigned *table[Assignment]
 	statuses *table[Status]
 	ends     *table[Endpoint]
@@ -96,17 +97,19 @@ func newWhole(f *Fleet, fn func(Overview)) *whole {
 	w := &whole{fn: fn}
 	w.hosts = newTable[Host](f, hostsPrefix, &w.mu)
 	w.draining = newTable[bool](f, drainingPrefix, &w.mu)
+	w.unfit = newTable[*Unfitness](f, unfitPrefix, &w.mu)
 	w.assigned = newTable[Assignment](f, assignedPrefix, &w.mu)
 	w.statuses = newTable[Status](f, statusPrefix, &w.mu)
 	w.ends = newTable[Endpoint](f, endpointsPrefix, &w.mu)
 	w.hosts.tell, w.draining.tell, w.assigned.tell, w.statuses.tell, w.ends.tell = w.tell, w.tell, w.tell, w.tell, w.tell
-	w.parts = []kept{w.hosts, w.draining, w.assigned, w.statuses, w.ends}
+	w.unfit.tell = w.tell
+	w.parts = []kept{w.hosts, w.draining, w.unfit, w.assigned, w.statuses, w.ends}
 	return w
 }
 
 // tell is called with mu held.
 func (w *whole) tell() {
-	if w.fn != nil && w.hosts.read && w.draining.read && w.assigned.read && w.statuses.read && w.ends.read {
+	if w.fn != nil && w.hosts.read && w.draining.read && w.unfit.read && w.assigned.read && w.statuses.read && w.ends.read {
 		w.fn(w.overview())
 	}
 }
@@ -116,6 +119,7 @@ func (w *whole) overview() Overview {
 	for id, h := range w.hosts.values {
 		h.ID = id // etcd holds a host to its key, not to what it says there
 		h.Draining = w.draining.values[id]
+		h.Unfit = w.unfit.values[id]
 		s.Hosts[id] = h
 	}
 	return s

@@ -4,6 +4,7 @@
 // A host is eligible if it is usable, has the engine version, the memory and the port, is in an allowed
 // availability zone, and has no other node of the shard. Among eligible hosts, the order of preference is:
 //
+//   - a host that is not marked as unfit;
 //   - the zone with the fewest nodes of the shard, so that they do not share a zone while another has room;
 //   - the zone, and then the host, with the fewest nodes of the cluster;
 //   - the host that shares the fewest shards with this shard's other hosts;
@@ -97,6 +98,8 @@ type Request struct {
 	// Shared allows a host that has a node of the shard: for a node that only takes
 	// another one's place.
 	Shared bool
+	// FitOnly refuses a host that is marked as unfit, which is otherwise the last choice.
+	FitOnly bool
 }
 
 // Choice is where a node goes.
@@ -175,6 +178,10 @@ func (f *Fleet) Fits(host, node string, r Request) string {
 
 // better reports whether h is to be preferred to o. Both can take the node.
 func (h *Host) better(o *Host, r Request, cluster, shared map[string]int) bool {
+	if fit := h.Unfit == nil; fit != (o.Unfit == nil) {
+		return fit
+	}
+
 	c := cmp.Or(
 		cmp.Compare(r.Peers[h.AZ], r.Peers[o.AZ]),
 		cmp.Compare(cluster[h.AZ], cluster[o.AZ]),
@@ -213,6 +220,8 @@ func (h *Host) refuses(r Request, given bytesize.Size) string {
 		return "draining"
 	case !h.Usable:
 		return "gone"
+	case r.FitOnly && h.Unfit != nil:
+		return "unfit"
 	case !slices.Contains(h.Engines, r.Engine):
 		return "without the engine"
 	case !r.Shared && h.hasShard(r.Cluster, r.Shard):

@@ -206,6 +206,8 @@ type Decision struct {
 	Actions []Action
 	// Preflights are the checks that restarts wait for. They change nothing, and are no events.
 	Preflights []Preflight
+	// Reach names the nodes of which a later decision needs to know that clients can connect to them.
+	Reach []string
 	// Operations have changed.
 	Operations []Operation
 	// Events beyond those that the actions are.

@@ -31,6 +31,7 @@ type decider struct {
 	shardLost bool // etcd lacks a shard of a cluster that has served
 
 	preflights []Preflight
+	reach      []string // see Decision.Reach
 
 	actions []Action
 	events  []Event

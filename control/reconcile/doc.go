@@ -27,8 +27,8 @@
 //
 //	lost     the node and its host are gone: replaced when there is capacity
 //	broken   it cannot start on its host, while another node runs: replaced like a lost one
-//	leaving  it must move (a drain, its zone, no room to grow): replaced one at a time,
-//	         and the replacement starts first
+//	leaving  it must move (a drain, its zone, no room to grow, an unfit host): replaced one at a
+//	         time, and the replacement starts first
 //	staying  all others: restarted in place, one at a time, when their launch
 //	         configuration changes
 //

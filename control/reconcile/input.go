@@ -207,6 +207,8 @@ type Input struct {
 	RunsPreflights bool
 	// Unreachable has, by node, the evidence that clients could not connect to it.
 	Unreachable map[string]string
+	// Reached has the nodes of a recent Decision.Reach that have passed that check.
+	Reached map[string]bool
 	// Nodes are the cluster's registered nodes.
 	Nodes  []etcdfence.NodeInfo
 	Layout Layout

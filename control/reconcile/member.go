@@ -40,6 +40,7 @@ type member struct {
 	node     *etcdfence.NodeInfo // nil: not registered
 	leader   bool
 	class    class
+	unfit    bool   // it is leaving an unfit host
 	why      string // it is leaving, broken or lost
 	outdated string // what of it is not as asked; "" if all is
 }

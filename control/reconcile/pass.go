@@ -27,6 +27,7 @@ func (d *Driver) cluster(ctx context.Context, name string) (time.Duration, error
 		d.memory.forget(name)
 		d.references.forget(name)
 		d.reach.forget(name)
+		d.reach.confirm(ctx, name, nil, nil)
 		d.queue.add(keyOrphans)
 		d.jobs.ForgetCluster(name)
 		d.metrics.status(name, "")
@@ -41,6 +42,7 @@ func (d *Driver) cluster(ctx context.Context, name string) (time.Duration, error
 	}
 	in.RunsPreflights = d.cfg.Preflight != nil
 	in.Unreachable = d.reach.current(ctx, name, in.Nodes)
+	in.Reached = d.reach.confirmed(name)
 	wasTroubled := d.trouble(name).text != ""
 	var unprepared error
 	in.Trust, unprepared = d.trust(ctx, &in.Cluster)
@@ -60,6 +62,7 @@ func (d *Driver) cluster(ctx context.Context, name string) (time.Duration, error
 	if err := d.carryOut(ctx, c, vetted); err != nil {
 		return 0, err
 	}
+	d.reach.confirm(ctx, name, in.Nodes, made.Reach)
 	d.metrics.status(name, string(made.Status.Status))
 	d.metrics.role(name, made.Status.Region)
 	again := made.Again

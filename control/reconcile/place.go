@@ -42,7 +42,7 @@ func (s *shardDecider) spread() {
 		if peers[from.az]-peers[z] < 2 {
 			continue
 		}
-		if _, err := s.fleet.Place(s.request([]string{z})); err == nil {
+		if s.hasFitRoom([]string{z}) {
 			from.class, from.why = leaving, "az "+from.az+" has more than one node of the shard and az "+z+" has capacity"
 			return
 		}

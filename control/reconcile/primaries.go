@@ -28,6 +28,7 @@ func (d *decider) spreadPrimaries() {
 		if !s.led() {
 			continue
 		}
+		s.run = slices.DeleteFunc(s.run, func(m *member) bool { return !m.leader && m.alive() && m.host.Unfit != nil })
 		slices.SortStableFunc(s.run, func(a, b *member) int { return b2i(b.leader) - b2i(a.leader) })
 		if open && asked.Tries >= spreadTries {
 			s.run = s.run[:1]

@@ -17,11 +17,44 @@ const reachRetry = 5 * time.Second
 type reachability struct {
 	check    func(context.Context, etcdfence.NodeInfo) string // as Config.Unreachable
 	clusters sync.Map                                         // of unreachableNodes
+	reached  sync.Map                                         // of reachedNodes, by cluster
 }
 
 type unreachableNodes struct {
 	evidence map[string]string // by node
 	checked  time.Time
+}
+
+type reachedNodes struct {
+	nodes   map[string]bool
+	checked time.Time
+}
+
+// confirm checks the nodes of a Decision.Reach, and replaces the cluster's earlier results.
+func (r *reachability) confirm(ctx context.Context, cluster string, nodes []etcdfence.NodeInfo, wanted []string) {
+	if len(wanted) == 0 {
+		r.reached.Delete(cluster)
+		return
+	}
+
+	reached := map[string]bool{}
+	for _, n := range nodes {
+		if slices.Contains(wanted, n.ID) {
+			// An interrupted check also returns no evidence.
+			reached[n.ID] = r.check == nil || r.check(ctx, n) == "" && ctx.Err() == nil
+		}
+	}
+	r.reached.Store(cluster, reachedNodes{reached, time.Now()})
+}
+
+// confirmed returns Input.Reached.
+func (r *reachability) confirmed(cluster string) map[string]bool {
+	stored, _ := r.reached.Load(cluster)
+	known, _ := stored.(reachedNodes)
+	if time.Since(known.checked) >= reachRetry {
+		return nil
+	}
+	return known.nodes
 }
 
 // current returns Input.Unreachable.

@@ -65,6 +65,10 @@ func (s *shardDecider) byUselessness() []*member {
 // not serve; or there is a primary, and either it cannot follow the log, with what it was
 // started with, or all that are to stay do.
 func (s *shardDecider) dispensable(v *member, victims []*member) bool {
+	if v.unfit {
+		return !v.serving() || s.relieved(victims)
+	}
+
 	stuck := v.current() && !s.ready(v) && !v.node.Indexing
 	return !v.serving() || s.led() && (stuck || s.othersReady(v, victims))
 }

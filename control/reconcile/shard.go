@@ -39,6 +39,12 @@ func (d *decider) examine(i int) *shardDecider {
 }
 
 func (s *shardDecider) decide() {
+	if s.replacesUnfit() {
+		// Other changes end with failovers that spread the primaries, which the limits on automatic moves do not count.
+		spreading := s.status.SpreadingPrimaries
+		defer func() { s.status.SpreadingPrimaries = spreading }()
+	}
+
 	done, pending := s.done, len(s.pending)
 	s.updated[s.i] = s.led() && !slices.ContainsFunc(s.members, func(m *member) bool {
 		return m.node != nil && m.Goal == fleet.Run && (m.outdated != "" || !m.current())
@@ -105,6 +111,7 @@ func (s *shardDecider) classify() {
 			}
 		}
 	}
+	s.replaceUnfit()
 	s.relieveSole()
 	s.spread()
 }

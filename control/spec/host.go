@@ -33,6 +33,8 @@ type Host struct {
 	// Draining asks the control plane to move everything away (redoubt host drain).
 	// It is not the agent's to say: see package control/fleet.
 	Draining bool `json:"draining,omitempty"`
+	// Unfit is set while its server finds that nodes cannot serve there. Like Draining, it is not the agent's to say.
+	Unfit *Unfitness `json:"unfit,omitempty"`
 	// EtcdUser is the name in the certificate that its agent shows to etcd; "" without one, and
 	// of an agent too old to give nodes their own.
 	EtcdUser string `json:"etcd_user,omitempty"`
@@ -51,4 +53,24 @@ type Host struct {
 	// NodeConfig has the parameters in its --node-config, and NodeSettings the installation's, which override those.
 	NodeConfig   map[string]string `json:"node_config,omitempty"`
 	NodeSettings map[string]string `json:"node_settings,omitempty"`
+}
+
+// Unfitness says why a host's nodes could not serve as primaries, although they follow the log. New nodes go to such a
+// host only if no other has room.
+type Unfitness struct {
+	// Ports are those to which most servers cannot connect, and Unreachable is the evidence for the first.
+	Ports       []int  `json:"ports,omitempty"`
+	Unreachable string `json:"unreachable,omitempty"`
+	// NoBucket is the evidence that other servers can read the bucket, and this one cannot.
+	NoBucket string `json:"no_bucket,omitempty"`
+	// Replace asks the control plane to replace the host's replicas.
+	Replace bool `json:"replace,omitempty"`
+}
+
+// Reason returns the evidence, in a form that completes "because".
+func (u Unfitness) Reason() string {
+	if u.Unreachable != "" {
+		return u.Unreachable
+	}
+	return u.NoBucket
 }
