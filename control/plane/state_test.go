@@ -52,7 +52,7 @@ func TestLeaderHaltsWhenEtcdLosesTheState(t *testing.T) {
 	fence := reconcile.Fence{Key: "absent"}
 	p.recordFinding(ctx, fence, health.DifferingKey, "main")
 	reporter.Go(func() { p.reportHalts(ctx, fence) })
-	for found := (health.ControlFindings{}); found.Halted == "" || len(found.Differing) != 1; found = health.GatherHosts(ctx, etcd).Control {
+	for found := (health.ControlFindings{}); found.Halted == "" || len(found.Differing) != 1; found = health.GatherNodes(ctx, etcd).Control {
 		if backoff.Sleep(ctx, 10*time.Millisecond) != nil {
 			t.Fatalf("health has %+v", found)
 		}

@@ -44,6 +44,8 @@ func (s subject) checkInstallation(in Installation, fleet *Fleet) {
 		s.checkPresence(m, in, fleet, causes)
 		if m.Up {
 			s.checkReport(m, in.Quorum)
+			s.checkLinks(m, in, causes)
+			s.checkNodePorts(m, fleet)
 		}
 		if m.State = wire.StateOf(s.health.Conditions[before:]); m.Vitals != nil {
 			m.Disks = m.Vitals.Disks

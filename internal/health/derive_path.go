@@ -206,7 +206,8 @@ func (s subject) explainSilence(n Node) {
 }
 
 // checkReachable returns false if no machine is known to reach a primary that has failed a probe.
-// Sidecars and cluster clients connect to the primary themselves, so its own machine does not count against two others.
+// Sidecars and cluster clients connect to the primary themselves, so its own machine does not count against two others,
+// or against the only other one that is left.
 func (s subject) checkReachable(c Cluster, primary Node, witnesses []witness) bool {
 	host, _, _ := net.SplitHostPort(primary.Address) // a malformed one is no machine's
 	who := "no server"
@@ -220,7 +221,7 @@ func (s subject) checkReachable(c Cluster, primary Node, witnesses []witness) bo
 			if r.For >= longest.For {
 				longest = r
 			}
-		case w.address == host && !sharedAddress && len(witnesses) > 2:
+		case w.address == host && !sharedAddress && (len(witnesses) > 2 || s.onlyTwoAreLeft()):
 			who = "no other server"
 		default:
 			reached = append(reached, r.Age)

@@ -77,6 +77,8 @@ type Vitals struct {
 	MovesOff bool `json:"moves_off,omitempty"`
 	// Stays are the results of its recent reviews of suspected primaries, by node.
 	Stays map[string]Stay `json:"stays,omitempty"`
+	// Unreached says for how long each of some voters has not answered it.
+	Unreached map[string]time.Duration `json:"unreached_ns,omitempty"`
 
 	Disks []wire.Disk `json:"disks"`
 	// NoTempSpace is set while temporary files are refused, because only the disk's reserve is free.

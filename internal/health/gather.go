@@ -80,13 +80,30 @@ func (f *Fleet) catchUp(ctx context.Context, etcd *clientv3.Client) {
 	}
 }
 
-// GatherHosts is Gather without the clusters.
-func GatherHosts(ctx context.Context, etcd *clientv3.Client) *Fleet {
+// GatherNodes is Gather without the nodes' answers and the reports of jobs. It is enough for [Fragility].
+func GatherNodes(ctx context.Context, etcd *clientv3.Client) *Fleet {
 	f, err := readFleet(ctx, etcd)
 	if err != nil {
 		return &Fleet{Err: err}
 	}
-	f.Clusters = nil
+
+	var reads errgroup.Group
+	reads.SetLimit(clustersAtOnce)
+	for i := range f.Clusters {
+		c := &f.Clusters[i]
+		if !c.ShouldServe() {
+			continue
+		}
+		reads.Go(func() error {
+			var nodes []etcdfence.NodeInfo
+			c.Live, nodes, c.Err = admin.Open(clusterlog.Open(etcd, nil, nil, c.Spec.Name, nil)).Overview(ctx)
+			for _, n := range nodes {
+				c.Nodes = append(c.Nodes, Node{NodeInfo: n})
+			}
+			return nil
+		})
+	}
+	_ = reads.Wait() // each cluster has its own error
 	return f
 }
 

@@ -30,5 +30,13 @@ func (s Syncs) Sustained(n int) time.Duration {
 // measure in step, so the peer's worst of a longer time counts: a stall of a shared disk then blames neither.
 func (s Syncs) SlowerThan(peer Syncs, n int) bool {
 	own := s.Sustained(n)
-	return own >= condition.SlowSync && len(peer) > 0 && own >= condition.SlowSyncFactor*slices.Max(peer.last(n+1))
+	return own >= condition.SlowSync && len(peer) > 0 && own >= condition.SlowSyncFactor*peer.Worst(n)
+}
+
+// Worst returns the longest measurement that can overlap another machine's last n, or 0 if there is none.
+func (s Syncs) Worst(n int) time.Duration {
+	if len(s) == 0 {
+		return 0
+	}
+	return slices.Max(s.last(n + 1))
 }

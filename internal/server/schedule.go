@@ -67,7 +67,7 @@ func (s *supervisor) startLoops(ctx context.Context, loops *sync.WaitGroup) {
 
 	// Automatic moves. They do not wait for a quorum, because the fault may be what makes etcd time out.
 
-	// Every 500 ms on etcd's leader, while its disk is slow: hand the leadership over (rolemove.Decide).
+	// Every 500 ms on etcd's leader, while its disk is slow: hand the leadership over (rolemove.DecideLeader).
 	always(s.coordinator.WatchLeadership)
 	// Every 500 ms: tell all machines of the primaries that the prober suspects, each at most every 5 s.
 	always(s.mover.ReportSuspects)
@@ -75,6 +75,9 @@ func (s *supervisor) startLoops(ctx context.Context, loops *sync.WaitGroup) {
 	always(s.mover.ReviewSuspects)
 	// Every 3 s, while the bucket is in doubt: if only this machine lacks it, give up its roles (rolemove.Decide).
 	always(s.mover.WatchBucketRoute)
+	// Every 10 s, or 3 s while a voter is silent: have the voters try this machine's node ports, and mark it while it is
+	// unfit for nodes (rolemove.Examine).
+	always(s.mover.CheckSelf)
 	// Every second: restart a frozen relay, and close a port whose primary only other relays reach (relayguard.Ports).
 	guard := s.mover.RelayGuard()
 	always(guard.Run)

@@ -73,7 +73,7 @@ func (c Coordinator) WatchLeadership(ctx context.Context) {
 		// A voter that leaves or changes its address would soon have to hand over again.
 		facts := c.leadershipFacts(ctx, v, func(m roster.Machine) bool { return !m.Removing && !m.Moving })
 		facts.Held = held
-		if d := rolemove.Decide(facts); d != (rolemove.Decision{}) {
+		if d := rolemove.DecideLeader(facts); d != (rolemove.Decision{}) {
 			c.stepDown(ctx, v, d)
 		}
 	}

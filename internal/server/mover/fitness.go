@@ -1,17 +1,14 @@
 package mover
 
 import (
-	"context"
 	"maps"
 	"slices"
 	"sync"
 	"time"
 
 	"github.com/redoubtdb/redoubt/internal/health"
-	"github.com/redoubtdb/redoubt/internal/server/peer"
 	"github.com/redoubtdb/redoubt/internal/server/rolemove"
 	"github.com/redoubtdb/redoubt/internal/server/roster"
-	"github.com/redoubtdb/redoubt/internal/server/timing"
 )
 
 // History has the automatic moves that this process has attempted or declined. It is kept in memory, because the
@@ -73,10 +70,11 @@ func (h *History) recentStays() map[string]health.Stay {
 	return all
 }
 
-// DescribeMoves adds to the machine's vitals why primaries stay where they are.
+// DescribeMoves adds to the machine's vitals why primaries stay where they are, and which voters it cannot reach.
 func (mv *Mover) DescribeMoves(v *health.Vitals) {
 	settings := mv.Status().Settings
 	v.MovesOff, v.Stays = settings != nil && settings.AutomaticMoves == roster.MovesOff, mv.History.recentStays()
+	v.Unreached = mv.links.failing()
 }
 
 // Fitness returns this machine's report. It waits for neither the disk nor etcd.
@@ -85,34 +83,10 @@ func (mv *Mover) Fitness() rolemove.Report {
 	r.Machine, r.Attempts = mv.Self.Name, mv.History.recent()
 	r.MovesOff, r.Stopping = status.Settings.AutomaticMoves != roster.MovesOn, status.Problem == roster.StoppingProblem
 	r.EtcdStalled = !status.Quorum || status.Serving == 0
+	r.Unreached = slices.Sorted(maps.Keys(mv.links.failing()))
+	r.LostBucket = mv.lostBucket.Load()
 	if why := mv.withdrawn.Load(); why != nil {
 		r.Withdrawn = *why
 	}
 	return r
-}
-
-// AskFitness asks machines for their reports, without a trial.
-func AskFitness(ctx context.Context, peers peer.Client, machines []roster.Machine) []rolemove.Report {
-	return gatherReports(ctx, timing.Tick, machines, func(ctx context.Context, m roster.Machine) (rolemove.Report, error) {
-		return peer.Fitness.Call(ctx, peers, m, peer.None{})
-	})
-}
-
-// gatherReports returns a report for each machine. That of a silent machine or an earlier version has only the name,
-// so it is neither better nor worse than any other.
-func gatherReports(ctx context.Context, within time.Duration, machines []roster.Machine, ask func(context.Context, roster.Machine) (rolemove.Report, error)) []rolemove.Report {
-	ctx, cancel := context.WithTimeout(ctx, within)
-	defer cancel()
-	reports := make([]rolemove.Report, len(machines))
-	var all sync.WaitGroup
-	for i, m := range machines {
-		all.Go(func() {
-			if r, err := ask(ctx, m); err == nil {
-				reports[i] = r
-			}
-			reports[i].Machine = m.Name
-		})
-	}
-	all.Wait()
-	return reports
 }

@@ -35,6 +35,8 @@ type Mover struct {
 
 	complaints chan []rolemove.Shard  // for ReviewSuspects
 	withdrawn  atomic.Pointer[string] // see bucketRoute
+	lostBucket atomic.Bool            // see selfCheck
+	links      links
 }
 
 // New returns a Mover that does nothing until its loops are started.
@@ -48,6 +50,8 @@ func (mv *Mover) Handle(server *peer.Server) {
 	peer.Suspect.Handle(server, mv.hearComplaint)
 	peer.Reach.Handle(server, answerReach)
 	peer.Trial.Handle(server, mv.answerTrial)
+	peer.Glance.Handle(server, answerGlance)
+	peer.Forward.Handle(server, mv.answerForward)
 }
 
 // WatchBucketRoute gives up this machine's roles while it alone is cut off from the bucket, until ctx ends.

@@ -123,14 +123,17 @@ func (mv *Mover) machinesOfNodes(ctx context.Context) map[string]string {
 func (mv *Mover) reviewOf(shard rolemove.Shard, machineOf map[string]string) primaryReview {
 	return primaryReview{
 		self: mv.Self.Name, shard: shard, fence: etcdfence.Open(mv.Etcd, shard.Cluster, shard.Number, etcdfence.Options{}),
-		machineOf: machineOf, history: &mv.History, log: mv.Log, trial: mv.tryEverywhere,
-		held: func(ctx context.Context) bool {
-			// No answer counts as a hold, because a failover needs etcd anyway.
-			locked, err := roster.Locked(ctx, mv.Etcd)
-			return locked || err != nil || mv.State().View.Recovering
-		},
+		machineOf: machineOf, history: &mv.History, log: mv.Log, trial: mv.tryEverywhere, held: mv.held,
 		announce: func(ctx context.Context, from, message string) {
 			mv.Events.Announce(ctx, roster.Machine{Name: from}, wire.Warning, "PrimaryMoved", message)
 		},
 	}
+}
+
+// held reports whether another operation forbids a move. No answer counts as a hold, because a move needs etcd anyway.
+func (mv *Mover) held(ctx context.Context) bool {
+	ctx, cancel := context.WithTimeout(ctx, timing.EtcdTimeout)
+	defer cancel()
+	locked, err := roster.Locked(ctx, mv.Etcd)
+	return locked || err != nil || mv.State().View.Recovering
 }

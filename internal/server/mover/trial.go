@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/redoubtdb/redoubt/control/fleet"
 	"github.com/redoubtdb/redoubt/internal/server/peer"
 	"github.com/redoubtdb/redoubt/internal/server/rolemove"
 	"github.com/redoubtdb/redoubt/internal/server/roster"
@@ -91,7 +92,19 @@ func (mv *Mover) stayingMachines() []roster.Machine {
 
 // tryEverywhere runs a trial on all machines at once.
 func (mv *Mover) tryEverywhere(ctx context.Context, ports []string) []rolemove.Report {
-	return gatherReports(ctx, trialTime+timing.Tick, mv.stayingMachines(), func(ctx context.Context, m roster.Machine) (rolemove.Report, error) {
-		return peer.Trial.Call(ctx, mv.Peers, m, ports)
-	})
+	q := newInquiry(mv.Peers, mv.Self.Name, mv.stayingMachines(), peer.Inquiry{Trial: true, Ports: ports})
+	reports, vanished := q.run(ctx)
+	if !slices.Contains(vanished, true) {
+		return reports
+	}
+
+	// A machine that still renews its lease runs, and its clients may reach what it does.
+	ctx, cancel := context.WithTimeout(ctx, timing.Tick)
+	defer cancel()
+	all, err := fleet.Open(mv.Etcd, fleet.Options{}).Overview(ctx)
+	for i := range reports {
+		_, registered := all.Hosts[reports[i].Machine]
+		reports[i].Dead = vanished[i] && err == nil && !registered
+	}
+	return reports
 }

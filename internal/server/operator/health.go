@@ -46,16 +46,22 @@ func (in *Installation) HealthFacts(ctx context.Context, only string) health.Fac
 	return f
 }
 
-// MachinesHealth returns the health of the machines of a Survey, without that of the clusters.
-func (in *Installation) MachinesHealth(ctx context.Context, s roster.Survey, quorum bool) wire.Health {
+// MachinesHealth returns the health of the machines of a Survey, without that of the clusters, and their
+// health.Fragility.
+func (in *Installation) MachinesHealth(ctx context.Context, s roster.Survey, quorum bool) (_ wire.Health, fragility string) {
 	f := health.Facts{Installation: checkup.DescribeMachines(ctx, in.etcd, in.peers, in.State.Self, s, quorum), Now: time.Now()}
 	if quorum && !s.Recovering {
 		ctx, cancel := context.WithTimeout(ctx, timing.EtcdTimeout)
 		defer cancel()
-		f.Fleet = health.GatherHosts(ctx, in.etcd)
+		f.Fleet = health.GatherNodes(ctx, in.etcd)
 	}
 	in.addBucketClock(ctx, f.Installation)
-	return health.Derive(f)
+
+	fragility = health.Fragility(f)
+	if f.Fleet != nil {
+		f.Fleet.Clusters = nil // their nodes were not asked
+	}
+	return health.Derive(f), fragility
 }
 
 // addBucketClock reads the bucket's clock if servers run, but none can be asked for its own reading. That is how a

@@ -73,29 +73,57 @@ func (s ShardFacts) ready(n Node) bool {
 	return n.Role == "replica" && !n.Indexing && n.Unreliability() == 0 && n.Applied >= s.Tail
 }
 
-// compare returns the evidence that a replica would serve better than the primary, or "".
-func (s ShardFacts) compare(f Facts, replica Node, machine Report) string {
-	var gain []string // the machines that reach only the replica
-	reach, lose := 0, 0
+// tally counts how the machines that are not dead reach the primary and one replica.
+type tally struct {
+	alive   int
+	reach   int      // the replica
+	gain    []string // the machines that reach only the replica
+	lose    int      // those that reach only the primary
+	unknown int      // those, apart from the primary's own, that are not known to miss the primary
+}
+
+func (s ShardFacts) tally(replica Node) (t tally) {
 	for _, r := range s.Reports {
-		switch now, then := r.Ports[s.Primary.Port()], r.Ports[replica.Port()]; {
+		if r.Dead {
+			continue
+		}
+		t.alive++
+
+		now, then := r.Ports[s.Primary.Port()], r.Ports[replica.Port()]
+		switch {
 		case then == Works && now == Fails:
-			gain = append(gain, r.Machine)
-			reach++
+			t.gain = append(t.gain, r.Machine)
+			t.reach++
 		case then == Works:
-			reach++
+			t.reach++
 		case now == Works:
-			lose++
+			t.lose++
+		}
+		if now != Fails && r.Machine != s.Primary.Machine {
+			t.unknown++
 		}
 	}
+	return t
+}
+
+// compare returns the evidence that a replica would serve better than the primary, or "".
+func (s ShardFacts) compare(f Facts, replica Node, machine Report) string {
+	t := s.tally(replica)
+	outvoted := len(t.gain) >= witnesses && len(t.gain) > t.alive-t.reach
 	// Against one complaint, every machine must vouch for the replica. A silent one may be behind another cut link.
-	allReach := reach == len(s.Reports) && machine.Bucket == Works && !replica.lacksBucket()
+	allReach := t.reach == t.alive
+	// A filtered machine still reaches its own ports. If no other does, the replica need not suit those that reach neither.
+	isolated := t.unknown == 0 && t.reach >= witnesses && t.lose == 0
+	hasBucket := machine.Bucket == Works && !replica.lacksBucket()
+	// Without the bucket, the primary will stop writes for all. That outweighs a cut link once the fault has lasted.
+	acceptable := t.lose == 0 || f.Holder.LostBucket && t.lose < t.reach
+
 	switch {
-	case len(gain) >= witnesses && len(gain) > len(s.Reports)-reach, len(gain) > 0 && allReach:
-		return fmt.Sprintf("%s cannot connect to %s, but can to %s", strings.Join(gain, " and "), s.Primary.Port(), replica.Port())
-	case s.Primary.lacksBucket() && !replica.lacksBucket() && f.Unfit() && reach >= witnesses && lose == 0:
+	case outvoted, len(t.gain) > 0 && hasBucket && (allReach || isolated):
+		return fmt.Sprintf("%s cannot connect to %s, but can to %s", strings.Join(t.gain, " and "), s.Primary.Port(), replica.Port())
+	case s.Primary.lacksBucket() && !replica.lacksBucket() && f.Unfit() && t.reach >= witnesses && acceptable:
 		return LostBucket(f.Holder, machine)
-	case s.Primary.Clock.AheadOf(replica.ID) && (s.Primary.lacksBucket() || !replica.lacksBucket()) && reach > 0 && lose == 0:
+	case s.Primary.Clock.AheadOf(replica.ID) && (s.Primary.lacksBucket() || !replica.lacksBucket()) && t.reach > 0 && t.lose == 0:
 		return s.Primary.ClockProblem() // the node has had its two witnesses
 	}
 	return ""

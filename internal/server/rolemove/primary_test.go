@@ -28,6 +28,7 @@ func TestDecidePrimary(t *testing.T) {
 	const filtered, cutLink, noBucket = "++++ -+++ -+++", "++-+ ++++ -+++", "+++- ++++ ++++"
 	away := func(s *ShardFacts) { s.Primary.ObjectStorage = "away" }
 	ahead := func(s *ShardFacts) { s.Primary.Clock = etcdfence.NodeClock{Skew: time.Hour, OutvotedBy: "node-b"} }
+	deadC := func(s *ShardFacts) { s.Reports[2].Dead = true }
 	third := func(s *ShardFacts) { s.Replicas = append(s.Replicas, nodeOn("c", "replica")) }
 	earlier := func(from, to string, minutes ...time.Duration) func(*ShardFacts) {
 		return func(s *ShardFacts) {
@@ -58,6 +59,16 @@ func TestDecidePrimary(t *testing.T) {
 		"the same, with a third node":   {"+-++ -+++ ++++", third, "c"},
 		"a cut link, but b lacks S3":    {"++-+ +++- -+++", nil, ""},
 		"a cut link, but b's node does": {cutLink, func(s *ShardFacts) { s.Replicas[0].ObjectStorage = "away" }, ""},
+
+		"filtered, and c is dead":       {"++++ -+++ ????", deadC, "b"},
+		"filtered, and c is silent":     {"++++ -+++ ????", nil, ""},
+		"both filtered, and c is dead":  {"+-++ -+++ ????", deadC, ""},
+		"c is dead, and b lacks S3":     {"++++ -++- ????", deadC, ""},
+		"filtered, and c is cut from b": {"++++ -+++ --++", nil, "b"},
+		"a cut link, and a dead worker": {"++++ ++++ ???? -+++", deadC, "b"},
+		"no bucket, and c is dead":      {"+++- ++++ ????", func(s *ShardFacts) { away(s); deadC(s) }, "b"},
+		"c lost the bucket long before": {"+++- ++++ +++-", func(s *ShardFacts) { away(s); s.Reports[2].LostBucket = true }, "b"},
+		"a minute outweighs a cut link": {"+++- ++++ +-++", func(s *ShardFacts) { away(s); s.Reports[0].LostBucket = true }, "b"},
 
 		"no route to the bucket":    {noBucket, away, "b"},
 		"the node still uploads":    {noBucket, nil, ""},

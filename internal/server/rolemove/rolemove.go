@@ -7,6 +7,8 @@
 //
 //   - The holder is compared with its peers, never with a constant alone. If all are bad, nothing moves.
 //   - Two other machines must each be clearly better. For a primary, [DecidePrimary] has them compare it with a replica.
+//   - A dead machine is no witness, so one is enough when only two machines are left. A silent machine is not dead
+//     while another reaches it, or while its lease in etcd lasts.
 //   - A role moves at most twice an hour, and waits longer after a move that has failed or has not helped.
 //   - A machine that has given a role up is the last choice for it during the next hour.
 //   - Nothing moves during a hold, or if any machine has automatic moves turned off.
@@ -51,6 +53,14 @@ type Report struct {
 	EtcdStalled   bool          `json:"etcd_stalled,omitempty"` // its last read from etcd has failed
 	Syncs         health.Syncs  `json:"syncs_ns,omitempty"`
 	SyncsAge      time.Duration `json:"syncs_age_ns"` // of the latest measurement
+
+	// Unreached names the voters that have not answered it for some time.
+	Unreached []string `json:"unreached,omitempty"`
+	// LostBucket is set once it alone has lacked the bucket for UnfitAfter.
+	LostBucket bool `json:"lost_bucket,omitempty"`
+	// The machine that asks sets these two. A forwarded report has come through a third machine.
+	Forwarded bool `json:"-"`
+	Dead      bool `json:"-"`
 
 	// Withdrawn is the evidence for which its control plane neither leads nor runs jobs, if others can.
 	Withdrawn string `json:"withdrawn,omitempty"`
@@ -168,8 +178,15 @@ func Among(reports []Report, role Role, holder string, compare Comparison) Facts
 	return f
 }
 
-// Unfit reports whether two machines are clearly better than the holder, whether or not a move is allowed.
-func (f Facts) Unfit() bool { return len(f.better()) >= witnesses }
+// Unfit reports whether two machines are clearly better than the holder, whether or not a move is allowed. One is
+// enough if all others are dead, or have been without the bucket since long before.
+func (f Facts) Unfit() bool {
+	able := slices.DeleteFunc(slices.Clone(f.Others), func(r Report) bool { return r.Dead || r.LostBucket && r.Bucket == Fails })
+	if len(able) == 1 && len(f.Others) > 1 {
+		return len(f.better()) > 0
+	}
+	return len(f.better()) >= witnesses
+}
 
 func (f Facts) better() []Report {
 	return slices.DeleteFunc(f.Successors(), func(r Report) bool { return r.Stopping || f.Compare(f.Holder, r) == "" })

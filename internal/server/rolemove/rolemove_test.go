@@ -48,7 +48,7 @@ func failed(to string, age time.Duration) Attempt {
 	return Attempt{Move: Move{EtcdLeader, "a", to}, Failed: true, Age: age}
 }
 
-func TestDecide(t *testing.T) {
+func TestDecideLeader(t *testing.T) {
 	const second, minute = time.Second, time.Minute
 	for name, c := range map[string]struct {
 		change func(*Facts)
@@ -64,6 +64,11 @@ func TestDecide(t *testing.T) {
 		"a saturating load":       {disks(syncs(180, 400, 250), syncs(20, 90, 30), syncs(60, 15, 45)), ""},
 		"a shared stall":          {disks(slow, syncs(300, 2, 2, 2), syncs(300, 2, 2, 2)), ""},
 		"a peer has just started": {disks(slow, syncs(2), fast), ""},
+
+		"a sluggish follower":   {disks(slow, syncs(70, 70, 70), fast), "c"},
+		"it would not halve":    {disks(slow, syncs(150, 150, 150), fast), ""},
+		"the followers are cut": {func(f *Facts) { f.Others[0].Unreached = []string{"c"} }, ""},
+		"b is cut off from a":   {func(f *Facts) { f.Others[0].Forwarded, f.Others[0].EtcdHasLeader = true, false }, "c"},
 
 		"requests time out":      {stalled(syncs(2, 300, 300), fast), "b"},
 		"after one long fsync":   {stalled(syncs(2, 2, 4000), fast), ""},
@@ -93,7 +98,7 @@ func TestDecide(t *testing.T) {
 		if c.to != "" {
 			want = Decision{Move{EtcdLeader, "a", c.to}, "an fsync takes 300ms on a, compared with 2ms on " + c.to}
 		}
-		if got := Decide(slowLeader(c.change)); got != want {
+		if got := DecideLeader(slowLeader(c.change)); got != want {
 			t.Errorf("%s: got %+v, want %+v", name, got, want)
 		}
 	}

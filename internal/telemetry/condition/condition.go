@@ -15,6 +15,7 @@ const (
 	MachineNotReady    = "MachineNotReady"
 	VoterDown          = "VoterDown"
 	AgentDown          = "AgentDown"
+	NodePortsFiltered  = "NodePortsFiltered"
 	NoControlPlane     = "NoControlPlane"
 	ControlPlaneHalted = "ControlPlaneHalted"
 	EtcdMembersDiffer  = "EtcdMembersDiffer"

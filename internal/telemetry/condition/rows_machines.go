@@ -7,7 +7,7 @@ var machineRows = []Row{
 	{
 		Code:   MachineDown,
 		Area:   AreaMachines,
-		Levels: []Level{{Severity: Warning, When: "A server does not answer the one that checks. " + plannedAbsence}},
+		Levels: []Level{{Severity: Warning, When: "A server does not answer the one that checks, or a voter has not answered another server for " + Span(LinkGrace) + ". " + plannedAbsence}},
 		Impact: "If the whole machine has failed, its primaries fail over, and clients that use its address must connect to another machine. No acknowledged write is lost. " +
 			"If it is a voter, a second failure would stop writes.",
 		Advice: "Run `systemctl start redoubt-server` on {machine}, or repair its network. If it is lost for good, run `redoubt server remove {machine}`, and join another machine.",

@@ -10,6 +10,8 @@ const (
 	InterruptionsPerMinute = 3
 	// RefusalGrace is how long every probe must have failed. A failover or the restart of a relay takes less.
 	RefusalGrace = 8 * time.Second
+	// LinkGrace is how long a running server must not have answered another.
+	LinkGrace = 20 * time.Second
 	// FailuresPerMinute is the rate of refused and abnormally closed connections that is reported.
 	FailuresPerMinute = 30
 	// DroppedReplyShown is for how long one dropped reply is reported.
@@ -53,6 +55,19 @@ var pathRows = []Row{
 			killStuckPrimary,
 		},
 		Done: "`redoubt status` no longer shows `WritesRefused`, and a write succeeds.",
+	},
+	{
+		Code:   NodePortsFiltered,
+		Area:   AreaMachines,
+		Levels: []Level{{Severity: Warning, When: "Most other servers cannot connect to the port of a node on this one, or of a node that it had."}},
+		Impact: "Clients could not reach a primary on that server. Its primaries fail over, and after a minute its replicas [move to servers that have room](automatic-moves.md#a-replica-could-not-take-over).",
+		Advice: "Open the nodes' ports in the firewall of {machine}. The condition ends by itself when the other servers can connect.",
+		Steps: []string{
+			"Run `redoubt host show {machine}` for the range of its nodes' ports.",
+			"Allow TCP connections to those ports from all servers and sidecars, in the machine's firewall and in the network's.",
+			"If `redoubt server ls` still reports a shard that depends on one server, and the repair will take time, join another server.",
+		},
+		Done: "`redoubt status` no longer shows `NodePortsFiltered`.",
 	},
 	{
 		Code: EndpointDown,

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/redoubtdb/redoubt/control/fleet"
 	"github.com/redoubtdb/redoubt/control/reconcile"
 	"github.com/redoubtdb/redoubt/internal/health"
 	"github.com/redoubtdb/redoubt/internal/health/probe"
@@ -53,6 +54,7 @@ func (w *world) round() {
 	}
 
 	w.moveLeader()
+	w.checkSelves()
 	w.reviewPrimary()
 	w.reconcile()
 	w.changeMembers()
@@ -125,7 +127,7 @@ func (w *world) moveLeader() {
 	if !w.report(w.leader, w.leader).SlowDisk() {
 		return
 	}
-	d := rolemove.Decide(w.leadership())
+	d := rolemove.DecideLeader(w.leadership())
 	if d == (rolemove.Decision{}) {
 		return
 	}
@@ -139,6 +141,39 @@ func (w *world) moveLeader() {
 
 func (w *world) remember(i int, m rolemove.Move) {
 	w.machines[i].attempts = append(w.machines[i].attempts, attempt{m, w.now})
+}
+
+// checkSelves is each machine's check of its own fitness for nodes.
+func (w *world) checkSelves() {
+	for i := range w.machines {
+		m := &w.machines[i]
+		f := rolemove.MachineFacts{Machine: m.Name, Address: m.Address, Mark: m.mark}
+		doubt := m.mark != nil || m.noBucket
+		for j := range w.nodes {
+			if n := &w.nodes[j]; n.machine == i && n.Goal == fleet.Run {
+				f.NodePorts = append(f.NodePorts, n.Port)
+				doubt = doubt || w.anyMachine(func(voter int) bool { return w.isVoter(voter) && w.linked(voter, i) && !w.connects(voter, n) })
+			}
+		}
+		if !doubt || !w.hasQuorum(i) {
+			continue
+		}
+
+		if m.mark == nil {
+			m.marked = w.now
+		}
+		f.Reports, f.MarkedFor = w.trial(i), w.now.Sub(m.marked)
+		next, d := rolemove.Examine(f)
+		if (next == nil) != (m.mark == nil) {
+			w.note("%s is unfit: %v", m.Name, next != nil)
+		}
+		m.mark = next
+		if d != (rolemove.Decision{}) {
+			w.checkReplicasMove(i)
+			w.remember(i, d.Move)
+			w.note("the replicas leave %s", m.Name)
+		}
+	}
 }
 
 // complains reports whether a machine asks for a review of the primary: it cannot connect to it, or it has a node and

@@ -70,13 +70,31 @@ func (w *world) syncs(i int) health.Syncs {
 	return all
 }
 
+// hears reports whether a machine gets another's answer, if need be through a third.
+func (w *world) hears(from, i int) bool {
+	return w.anyMachine(func(via int) bool { return w.linked(from, via) && w.linked(via, i) })
+}
+
+// unreached names the voters that do not answer a machine.
+func (w *world) unreached(i int) (names []string) {
+	for j, m := range w.machines {
+		if w.isVoter(j) && !w.linked(i, j) {
+			names = append(names, m.Name)
+		}
+	}
+	return names
+}
+
 // report is a machine's answer to another. That of a silent machine has only its name.
 func (w *world) report(from, i int) rolemove.Report {
 	m := &w.machines[i]
 	r := rolemove.Report{Machine: m.Name}
-	if !w.linked(from, i) {
+	if !w.hears(from, i) {
+		r.Dead = !m.registered
 		return r
 	}
+	r.Forwarded, r.Unreached = !w.linked(from, i), w.unreached(i)
+	r.LostBucket = m.mark != nil && m.mark.NoBucket != "" && w.now.Sub(m.marked) >= rolemove.UnfitAfter
 	r.EtcdHasLeader, r.EtcdStalled, r.Syncs = w.follows(i), !w.follows(i), w.syncs(i)
 	for _, a := range m.attempts {
 		r.Attempts = append(r.Attempts, rolemove.Attempt{Move: a.Move, Age: w.now.Sub(a.at)})
@@ -95,12 +113,17 @@ func (w *world) trial(from int) []rolemove.Report {
 	reports := make([]rolemove.Report, len(w.machines))
 	for i := range w.machines {
 		reports[i] = w.report(from, i)
-		if !w.linked(from, i) {
+		if !w.hears(from, i) {
 			continue
 		}
 		reports[i].Paths = rolemove.Paths{Bucket: result(!w.machines[i].noBucket), Ports: map[string]rolemove.Result{}}
 		for n := range w.nodes {
 			reports[i].Ports[w.nodes[n].address] = result(w.connects(i, &w.nodes[n]))
+		}
+		if m := &w.machines[from]; m.mark != nil { // it opens these ports for the trial
+			for _, port := range m.mark.Ports {
+				reports[i].Ports[m.At(port)] = result(w.linked(i, from) && (i == from || !m.filtered))
+			}
 		}
 	}
 	return reports
@@ -142,7 +165,7 @@ func (w *world) shardFacts(from int) rolemove.ShardFacts {
 var engines = []string{version}
 
 func (m *machine) host() fleet.Host {
-	return fleet.Host{ID: m.Name, AZ: m.AZ, Address: m.Address, Memory: 4 << 30, FirstPort: 7000, LastPort: 7099, FirstEndpointPort: 6379, Engines: engines}
+	return fleet.Host{ID: m.Name, AZ: m.AZ, Address: m.Address, Memory: 4 << 30, FirstPort: 7000, LastPort: 7099, FirstEndpointPort: 6379, Engines: engines, Unfit: m.mark}
 }
 
 // reconcilerInput is what the control plane on a machine knows.
@@ -153,7 +176,7 @@ func (w *world) reconcilerInput(from int) reconcile.Input {
 	}
 	in := reconcile.Input{
 		Now: w.now, Cluster: reconcile.Cluster{Name: clusterName, Version: 1, Spec: w.cluster, Status: w.status},
-		Shards: map[int]reconcile.Shard{0: shard}, Unreachable: map[string]string{},
+		Shards: map[int]reconcile.Shard{0: shard}, Unreachable: map[string]string{}, Reached: map[string]bool{},
 	}
 	for i := range w.machines {
 		m := &w.machines[i]
@@ -171,6 +194,7 @@ func (w *world) reconcilerInput(from int) reconcile.Input {
 		if w.isRegistered(n) {
 			in.Nodes = append(in.Nodes, w.registration(n))
 			in.Unreachable[n.Node] = rolemove.Unreachable(reports, n.address)
+			in.Reached[n.Node] = in.Unreachable[n.Node] == ""
 		}
 	}
 	return in
@@ -212,6 +236,10 @@ func (w *world) vitals(i int) *health.Vitals {
 	v := &health.Vitals{
 		Probes: w.probes(i), Stays: m.stays, Syncs: w.syncs(i), EtcdHasLeader: w.follows(i), EtcdQuota: 2 << 30,
 		BucketChecked: true, CAExpiry: w.now.AddDate(5, 0, 0),
+	}
+	v.Unreached = map[string]time.Duration{}
+	for _, name := range w.unreached(i) {
+		v.Unreached[name] = lasted
 	}
 	if m.noBucket {
 		v.BucketError = "timeout"
@@ -256,6 +284,7 @@ func (w *world) clusterHealth(from int) health.Cluster {
 
 	for i := range w.nodes {
 		n := &w.nodes[i]
+		c.Processes = append(c.Processes, health.Process{Assignment: n.Assignment, Machine: w.machines[n.machine].Name, Status: n.agent})
 		if !w.isRegistered(n) {
 			continue
 		}

@@ -160,10 +160,11 @@ func TestModelMatchesTheManual(t *testing.T) {
 		condition string // on the last machine
 	}{
 		{three, "power a", "etcd elects b; the nodes elect the one on b; a node loads on c", "MachineDown"},
-		{three, "filter a", "the primary moves to b", "ReportMissing"},
-		{three, "bucket a", "the primary moves to b", "BucketUnreachable"},
+		{three, "filter a", "the primary moves to b; the replicas leave a; a node loads on c", "NodePortsFiltered"},
+		{three, "bucket a", "the primary moves to b; the replicas leave a; a node loads on c", "BucketUnreachable"},
 		{three, "bucket everywhere", "", "BucketUnreachable"},
 		{three, "cut a-c", "the primary moves to b", "MachineDown"},
+		{three, "cut b-c", "", "MachineDown"},
 		{three, "cut a-b", "the relay on b has its port closed: true", "VoterDown"},
 		{twoReplicas, "cut a-b", "the primary moves to c", "VoterDown"},
 		{three, "slow a", "etcd's leader moves to b", "DiskSlow"},

@@ -2,6 +2,7 @@ package faultpairs
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/redoubtdb/redoubt/control/wire"
 	"github.com/redoubtdb/redoubt/internal/health"
@@ -14,7 +15,7 @@ type failure string
 const (
 	// Can the application write?
 	outage     failure = "outage"      // no, although a machine with a quorum could serve the shard
-	cutOff     failure = "cut-off"     // not through some server, although all servers reach a replica
+	cutOff     failure = "cut-off"     // not through some server, although all servers reach a replica, and a move is allowed
 	trap       failure = "trap"        // a relay accepts clients that it cannot serve, although it hears of one that can
 	slowWrites failure = "slow-writes" // only slowly, although another leader of etcd would halve the time
 
@@ -59,6 +60,12 @@ func (w *world) checkPrimaryMove(from, to *node) {
 	}
 }
 
+func (w *world) checkReplicasMove(from int) {
+	if w.serves(from) {
+		w.mistakes = append(w.mistakes, badMove)
+	}
+}
+
 func (w *world) checkLeaderMove(from, to int) {
 	if next := w.commitTime(to); next == 0 || next >= w.commitTime(from) {
 		w.mistakes = append(w.mistakes, badMove)
@@ -91,7 +98,7 @@ func (w *world) healthOn(i int) wire.Health { return health.Derive(w.healthFacts
 // saysRedundant is the verdict of `redoubt server ls` on a machine.
 func (w *world) saysRedundant(i int) bool {
 	redundant, _ := w.survey(i).Redundancy()
-	return redundant && w.hasQuorum(i)
+	return redundant && w.hasQuorum(i) && health.Fragility(w.healthFacts(i)) == ""
 }
 
 // failures returns the broken expectations of a world that has settled.
@@ -104,7 +111,7 @@ func (w *world) failures() []failure {
 	}
 
 	if w.writes() {
-		add(cutOff, w.hasAvoidableCut())
+		add(cutOff, w.hasAvoidableCut() && !w.hasMovedTwice())
 		add(trap, w.anyMachine(w.trapsClients))
 		add(slowWrites, w.hasAvoidableDelay())
 
@@ -120,6 +127,13 @@ func (w *world) failures() []failure {
 
 	slices.Sort(all)
 	return slices.Compact(all)
+}
+
+// hasMovedTwice reports whether the documented limit of two moves an hour keeps the primary where it is.
+func (w *world) hasMovedTwice() bool {
+	return w.anyMachine(func(i int) bool {
+		return strings.Contains(w.machines[i].stays[w.primary].Why, "twice in the last hour")
+	})
 }
 
 func (w *world) hasAvoidableCut() bool {

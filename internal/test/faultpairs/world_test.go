@@ -55,6 +55,9 @@ type machine struct {
 	registered bool      // its agent
 	since      time.Time // when that last changed
 
+	mark   *fleet.Unfitness // never changed in place
+	marked time.Time
+
 	attempts   []attempt
 	stays      map[string]health.Stay // by primary; never changed in place
 	ports      relayguard.Ports

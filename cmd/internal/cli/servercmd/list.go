@@ -158,7 +158,11 @@ member. FREE is the memory left for new nodes. The command also works while etcd
 	asJSON := output.AddJSONFlag(cmd)
 	return onInstallation(cmd, func(ctx context.Context, in *operator.Installation, _ []string) error {
 		survey, quorum := in.Survey(ctx)
-		l, h := list(survey, quorum), in.MachinesHealth(ctx, survey, quorum)
+		l := list(survey, quorum)
+		h, fragility := in.MachinesHealth(ctx, survey, quorum)
+		if l.Redundant && fragility != "" {
+			l.Redundant, l.Summary = false, "Degraded: "+fragility
+		}
 		var all fleet.Overview
 		if quorum {
 			all = in.Fleet(ctx)

@@ -1,0 +1,57 @@
+package health
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/redoubtdb/redoubt/control/fleet"
+	"github.com/redoubtdb/redoubt/control/spec"
+	"github.com/redoubtdb/redoubt/internal/health/probe"
+	"github.com/redoubtdb/redoubt/internal/telemetry/condition"
+)
+
+func markA(mark spec.Unfitness) func(*fixture) {
+	return func(f *fixture) { f.Fleet.Hosts["a"] = spec.Host{ID: "a", FirstEndpointPort: 1, Unfit: &mark} }
+}
+
+// cutFromB has a, which has run for some time, not answer b.
+func cutFromB(running, silent time.Duration) func(*fixture) {
+	return func(f *fixture) {
+		f.machine.Vitals.Probes = &probe.Report{Running: running}
+		f.Installation.Machines[1].Vitals.Unreached = map[string]time.Duration{"a": silent}
+	}
+}
+
+var _ = register([]deriveCase{
+	{"filtered node ports", "warning NodePortsFiltered a", markA(spec.Unfitness{Unreachable: "x"})},
+	{"a cut between followers", "warning MachineDown a", cutFromB(time.Hour, condition.LinkGrace)},
+	{"a brief cut", "", cutFromB(time.Hour, condition.LinkGrace-1)},
+	{"the silence was a restart", "", cutFromB(condition.LinkGrace-1, time.Hour)},
+})
+
+func TestFragility(t *testing.T) {
+	for name, c := range map[string]struct {
+		change func(*fixture)
+		want   string
+	}{
+		"healthy":           {func(*fixture) {}, ""},
+		"an unfit replica":  {markA(spec.Unfitness{NoBucket: "a has no bucket"}), "depends on one server, because a has no bucket"},
+		"it loads":          {func(f *fixture) { f.replica.Role = "loading" }, "no loaded replica"},
+		"it is quarantined": {func(f *fixture) { f.replica.Repair.Quarantine = "x" }, "no loaded replica"},
+		"on one machine":    {func(f *fixture) { f.cluster.Processes[1].Machine = "b" }, "no loaded replica"},
+		"none is wanted":    {func(f *fixture) { f.cluster.Spec.NumReplicasPerShard, f.replica.Role = 0, "" }, ""},
+		"unreadable":        {func(f *fixture) { f.cluster.Err = errFailed }, "cannot be read"},
+		"a cut link":        {cutFromB(time.Hour, time.Hour), "a does not answer b"},
+	} {
+		f := healthy()
+		f.cluster.Processes = []Process{
+			{Assignment: fleet.Assignment{Node: "primary"}, Machine: "b"},
+			{Assignment: fleet.Assignment{Node: "replica"}, Machine: "a"},
+		}
+		c.change(f)
+		if got := Fragility(f.Facts); !strings.Contains(got, c.want) || (got == "") != (c.want == "") {
+			t.Errorf("%s: got %q, want %q", name, got, c.want)
+		}
+	}
+}
