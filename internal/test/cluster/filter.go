@@ -26,8 +26,14 @@ func (h *Host) BlockPort(port int, source string) (unblock func()) {
 // backs off at both ends.
 func (h *Host) DropInbound(port int) (unblock func()) {
 	h.t.Helper()
+	return h.DropInboundRange(port, port)
+}
+
+// DropInboundRange is DropInbound for all ports from first to last. A host can have only one such filter.
+func (h *Host) DropInboundRange(first, last int) (unblock func()) {
+	h.t.Helper()
 	// This classic BPF program compares the destination port, which follows an IP header without options.
-	program := fmt.Sprintf("4,40 0 0 36,21 0 1 %d,6 0 0 2,6 0 0 0", port)
+	program := fmt.Sprintf("5,40 0 0 36,53 0 2 %d,37 1 0 %d,6 0 0 2,6 0 0 0", first, last)
 	run := func(script string) { system(h.t, h.enter("sh", "-ec", script, program)...) }
 	run(`tc qdisc add dev eth0 clsact; tc filter add dev eth0 ingress protocol ip bpf da bytecode "$0"`)
 	return func() { run("tc qdisc del dev eth0 clsact") }

@@ -46,7 +46,7 @@ func calm(run func(*world)) action {
 
 // automaticActions returns a line for each such event in the east.
 func (w *world) automaticActions(since time.Time) (lines string) {
-	reasons := []string{"EtcdLeaderMoved", "PrimaryMoved", "ControlPlaneMoved", "VoteMoved", "RelayRestarted", "EndpointClosed"}
+	reasons := []string{"EtcdLeaderMoved", "PrimaryMoved", "ReplicasMoved", "ControlPlaneMoved", "VoteMoved", "RelayRestarted", "EndpointClosed"}
 	for _, m := range w.east.machines {
 		w.await(healthCheck, "the events of "+m.Name+" are listed", func(ctx context.Context) error {
 			return w.east.withAPI(func(api *apiclient.Client) error {

@@ -53,7 +53,12 @@ func (w *world) planChangesBesideAFilter(l shopLayout) {
 	began := time.Now()
 	w.plainly(l.replica, "server restart %s", l.replica.Name)
 	w.plainly(l.replica, "cluster restart shop")
-	l.replica.AwaitOutput("cluster show shop", "cannot become the primary")
+	w.await(movesCheck, "the restart waits, or the filtered replica has been replaced", func(context.Context) error {
+		if out := w.plainly(l.replica, "cluster show shop"); !strings.Contains(out, "cannot become the primary") && slices.Contains(w.shopHosts(), l.primary) {
+			return errors.New(out)
+		}
+		return nil
+	})
 	if moves := w.automaticActions(began); strings.Contains(moves, "PrimaryMoved") {
 		w.violate(movesCheck, "a planned change has chosen the filtered node:%s", moves)
 	}

@@ -68,6 +68,12 @@ var actions = map[string]action{
 	"bucket-route":        {cutPrimaryFromBucket, nil},
 	"etcd-pauses":         {pauseEtcdRepeatedly, nil},
 
+	"unfit-replica":     {filterReplicaThenLosePrimary, nil},
+	"down-and-filter":   {whileOneIsDown(filterNodePorts), nil},
+	"down-and-bucket":   {whileOneIsDown(loseBucketRoute), nil},
+	"sluggish-follower": {slowLeaderAndFollower, nil},
+	"fault-pair":        {sufferRandomPair, nil},
+
 	"slow-disk":     grey(slowSyncs),
 	"hung-disk":     grey(hangSyncs),
 	"no-inbound":    grey(blockInbound),
