@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/node/internal/netio/poller"
+	"github.com/redoubtdb/redoubt/node/internal/netio/tlsconn"
 )
 
 const (
@@ -65,7 +66,7 @@ func New(nc net.Conn, p *poller.Poller, accept func(*Stream)) *Link {
 func (l *Link) Run(ctx context.Context) error {
 	var wg sync.WaitGroup
 	defer wg.Wait()
-	defer l.nc.Close()
+	defer l.closeSocket()
 	wg.Go(l.writeBatches)
 	if l.loop != nil {
 		l.loop.socket.Post()
@@ -84,6 +85,19 @@ func (l *Link) Run(ctx context.Context) error {
 		case <-l.done:
 			return l.err
 		}
+	}
+}
+
+// closeSocket also discards what a dialer has not sent to a silent peer. The kernel would deliver those requests when the
+// network fault ends, and they could then overwrite what their clients have written since, on another path.
+func (l *Link) closeSocket() {
+	defer l.nc.Close()
+	t, overTLS := l.nc.(*tlsconn.Conn)
+	if !overTLS || l.accept != nil || l.silence.Load() <= 1 {
+		return
+	}
+	if socket, ok := t.Socket().(interface{ SetLinger(int) error }); ok {
+		_ = socket.SetLinger(0) // it fails if the socket is closed
 	}
 }
 

@@ -87,6 +87,11 @@ func startLoop(t *testing.T) *poller.Poller {
 
 // overLoops has TLS, and send buffers that are too small for a full queue.
 func overLoops(t *testing.T) *pair {
+	near, far := tlsSockets(t)
+	return connect(t, near, far, startLoop(t), startLoop(t))
+}
+
+func tlsSockets(t *testing.T) (near, far *tlsconn.Conn) {
 	id, err := channel.NewIdentity()
 	must(t, err)
 	ln, err := net.Listen("tcp", "127.0.0.1:0")
@@ -98,11 +103,11 @@ func overLoops(t *testing.T) *pair {
 	must(t, err)
 	must(t, a.(*net.TCPConn).SetWriteBuffer(64<<10), b.(*net.TCPConn).SetWriteBuffer(64<<10))
 	config, agreed := id.Accepting(func(string) bool { return true }), make(chan error)
-	far := tlsconn.New(b, config, tlsconn.NewSlots())
+	far = tlsconn.New(b, config, tlsconn.NewSlots())
 	go func() { agreed <- far.Agree(time.Minute, nil) }()
-	near, err := tlsconn.Connect(t.Context(), a, config)
+	near, err = tlsconn.Connect(t.Context(), a, config)
 	must(t, err, <-agreed)
-	return connect(t, near, far, startLoop(t), startLoop(t))
+	return near, far
 }
 
 // overUnix is overLoops for a local link.
@@ -329,4 +334,19 @@ func TestWindowsShareOneBudget(t *testing.T) {
 			t.Errorf("slow streams keep %d bytes", left)
 		}
 	})
+}
+
+// A socket that is reset has dropped its unsent bytes. One that ends in order has not.
+func TestRequestsForASilentPeerAreDiscarded(t *testing.T) {
+	for _, loop := range []*poller.Poller{nil, startLoop(t)} {
+		near, far := tlsSockets(t)
+		defer far.Close()
+		link := New(near, loop, nil)
+		link.silence.Store(suspectAfter)
+		link.Abort()
+		_ = link.Run(t.Context())
+		if _, err := io.ReadAll(far.Socket()); !errors.Is(err, syscall.ECONNRESET) {
+			t.Errorf("the socket has ended with %v", err)
+		}
+	}
 }

@@ -257,6 +257,15 @@ func (c *Conn) CloseWrite() error {
 	return c.shutdown()
 }
 
+// SetLinger is as net.TCPConn.SetLinger, for seconds that are not negative. It is not for virtual connections.
+func (c *Conn) SetLinger(seconds int) error {
+	if !c.enter() {
+		return c.failed("set", net.ErrClosed)
+	}
+	defer c.leave()
+	return lingerFD(c.fd, seconds)
+}
+
 // TCP is the connection as package net has it, for somebody who does not know this one. Nothing else is to be
 // done with this one any more. It fails when the client has reset the connection. It is not for virtual connections.
 func (c *Conn) TCP() (net.Conn, error) {

@@ -153,4 +153,8 @@ func transfer(number uintptr, call func(int, []byte) (int, error), fd int, b []b
 
 func shutdownFD(fd int) error { return os.NewSyscallError("shutdown", unix.Shutdown(fd, unix.SHUT_WR)) }
 
+func lingerFD(fd, seconds int) error {
+	return os.NewSyscallError("setsockopt", unix.SetsockoptLinger(fd, unix.SOL_SOCKET, unix.SO_LINGER, &unix.Linger{Onoff: 1, Linger: int32(seconds)}))
+}
+
 func closeFD(fd int) { _ = unix.Close(fd) }

@@ -26,4 +26,5 @@ func fileOf(int) (*os.File, error)     { return nil, errors.ErrUnsupported }
 func readFD(int, []byte) (int, error)  { return 0, errors.ErrUnsupported }
 func writeFD(int, []byte) (int, error) { return 0, errors.ErrUnsupported }
 func shutdownFD(int) error             { return errors.ErrUnsupported }
+func lingerFD(int, int) error          { return errors.ErrUnsupported }
 func closeFD(int)                      {}
