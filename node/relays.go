@@ -78,10 +78,11 @@ func (n *Node) startRelays() error {
 			return err
 		}
 		cfg := n.relaying(ln, r.reader, r.find)
+		cfg.Handshake = n.server.Handshake
 		if !r.reader {
 			cfg.FindToResume, cfg.Resumptions = primaryOverChannel(n), resumptions
+			cfg.Handshake = n.server.HandshakeOnPrimaryPort
 		}
-		cfg.Handshake = n.server.Handshake
 		n.relays = append(n.relays, relay.Start(cfg))
 	}
 	return nil

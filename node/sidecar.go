@@ -14,7 +14,7 @@ func sidecarView(n *Node, w server.Watch) discovery.View {
 	if n.cfg.ManagedParameters && !n.settings.groupApplied.Load() {
 		return discovery.View{}
 	}
-	v := discovery.View{Cluster: discovery.Cluster{Name: n.cfg.Cluster, ID: n.engine.LoginKey.Fingerprint()}}
+	v := discovery.View{Cluster: discovery.Cluster{Name: n.cfg.Cluster, ID: n.engine.LoginKey.Fingerprint()}, Forwards: w.PrimaryPort}
 	if w.Directory && n.cfg.clusterMode() {
 		topology, nodes, known := n.directory.Registered()
 		if !known {

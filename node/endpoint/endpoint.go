@@ -374,7 +374,7 @@ func (c *held) serve(ctx context.Context) (err error) {
 		if !p.reader && !p.cluster {
 			cfg.FindToResume, cfg.Resumptions = p.find, c.h.resumptions
 		}
-		cfg.Handshake = func(nc net.Conn) (net.Conn, error) { return c.handshake(ctx, nc, p.cluster) }
+		cfg.Handshake = func(nc net.Conn) (net.Conn, error) { return c.handshake(ctx, nc, p.port) }
 		if p.port == cmp.Or(c.cluster.ClusterPort, c.cluster.PrimaryPort) {
 			cfg.Reopen = func() (net.Listener, error) { return c.listen(p.port) }
 		}

@@ -14,19 +14,20 @@ import (
 )
 
 // handshake agrees on TLS with a client. If the peer is a sidecar, handshake serves it to the end, and then fails.
-func (c *held) handshake(ctx context.Context, nc net.Conn, clusterPort bool) (net.Conn, error) {
+func (c *held) handshake(ctx context.Context, nc net.Conn, port int) (net.Conn, error) {
 	t := tlsconn.New(nc, c.accepts.Load(), c.h.slots)
 	switch err := t.Agree(handshakeFor, nil); {
 	case err != nil:
 		return t, err
 	case channel.FromSidecar(t.ConnectionState()):
-		return t, errors.Join(c.refer(ctx, t, clusterPort), io.EOF)
+		return t, errors.Join(c.refer(ctx, t, port), io.EOF)
 	}
 	return t, nil
 }
 
 // refer tells a sidecar where the nodes are. Nothing that it sends reaches them, because they trust this process.
-func (c *held) refer(ctx context.Context, t *tlsconn.Conn, clusterPort bool) error {
+func (c *held) refer(ctx context.Context, t *tlsconn.Conn, port int) error {
+	clusterPort, primaryPort := port == c.cluster.ClusterPort, port == c.cluster.PrimaryPort
 	if err := t.SetDeadline(time.Now().Add(handshakeFor)); err != nil {
 		return err
 	}
@@ -39,7 +40,7 @@ func (c *held) refer(ctx context.Context, t *tlsconn.Conn, clusterPort bool) err
 	case !p.Watch:
 		return channel.Answer(t, "this is not the node's own port")
 	}
-	return discovery.Refer(ctx, t, p, func(ctx context.Context) (net.Conn, error) {
+	return discovery.Refer(ctx, t, p, primaryPort, func(ctx context.Context) (net.Conn, error) {
 		nodes := c.known()
 		if clusterPort {
 			nodes = c.knownMembers()

@@ -41,7 +41,9 @@ type SidecarConfig struct {
 }
 
 // Sidecar serves one port that leads to a cluster's primary, and resumes its connections after a failover.
-// In cluster mode it also serves a port for each shard, which clients see as one node that never fails.
+// While it cannot reach the primary, new connections go through another relay among SidecarConfig.Nodes.
+// In cluster mode it takes no such detour. It also serves a port for each shard, which clients see as one node that
+// never fails.
 type Sidecar struct {
 	finder *discovery.Finder
 	relay  *relay.Relay
@@ -116,7 +118,10 @@ func (s *Sidecar) start(cfg SidecarConfig, ln net.Listener) {
 		port := common
 		find := func(ctx context.Context) (relay.Target, error) { return s.finder.Primary(ctx, shard) }
 		port.Listener, port.Find, port.FindToResume = ln, find, find
-		if sharded && shard == discovery.AnyShard {
+		switch {
+		case !sharded:
+			port.Find, port.AwaitDetour = s.finder.PrimaryOrDetour, s.finder.AwaitDetour
+		case shard == discovery.AnyShard:
 			port.Find = s.shards.whileComplete(find)
 		}
 		return relay.Start(port)
@@ -152,14 +157,39 @@ func (s *Sidecar) register(r prometheus.Registerer) {
 		prometheus.NewGaugeFunc(prometheus.GaugeOpts{
 			Name: "redoubt_relay_nodes", Help: "Addresses at which a node answers a relay with --nodes.",
 		}, func() float64 { return float64(s.finder.Answering()) }),
+		prometheus.NewGaugeFunc(prometheus.GaugeOpts{
+			Name: "redoubt_relay_unreachable_primaries", Help: "Shards whose primary a relay with --nodes cannot reach directly. A failover does not count.",
+		}, func() float64 {
+			shards, _ := s.finder.CutOff()
+			return float64(shards)
+		}),
+		prometheus.NewGaugeFunc(prometheus.GaugeOpts{
+			Name: "redoubt_relay_detour", Help: "1 while a relay with --nodes sends new connections through another relay, because it cannot reach the primary.",
+		}, func() float64 {
+			if s.finder.OnDetour() {
+				return 1
+			}
+			return 0
+		}),
+		prometheus.NewGaugeFunc(prometheus.GaugeOpts{
+			Name: "redoubt_relay_detour_connections", Help: "Open connections that a relay with --nodes has sent through another relay.",
+		}, func() float64 { return float64(s.relay.Detoured()) }),
 	)
 }
 
 // Addr is where clients connect.
 func (s *Sidecar) Addr() string { return s.relay.Addr() }
 
-// Healthy returns nil if any node answers and every shard has its port, and otherwise what is wrong.
+// Healthy returns nil if any node answers, any primary can be reached or is being replaced, and every shard has its port.
+// Otherwise it returns what is wrong.
 func (s *Sidecar) Healthy() error { return errors.Join(s.finder.Healthy(), s.shards.healthy()) }
+
+// CutOff returns nil unless a primary cannot be reached directly. The Sidecar may be Healthy nevertheless, because it
+// goes through another relay, or reaches other shards.
+func (s *Sidecar) CutOff() error {
+	_, err := s.finder.CutOff()
+	return err
+}
 
 // Close closes each client once it has its replies, or after two seconds. It is idempotent.
 func (s *Sidecar) Close() error {

@@ -52,6 +52,10 @@ type Server struct {
 	closeErr  error
 }
 
+// ErrDegraded marks a result of Config.Healthy that /healthz shows with the status 200. The process still serves
+// clients, so an orchestrator must neither restart it nor hold back its application.
+var ErrDegraded = errors.New("degraded")
+
 // Route is something else that a Server answers, to those who get its metrics.
 type Route struct {
 	Pattern string // as http.ServeMux has it
@@ -91,12 +95,15 @@ func Start(ctx context.Context, c Config) (*Server, error) {
 	mux.Handle("GET /metrics", c.guard(promhttp.HandlerFor(c.Metrics, promhttp.HandlerOpts{MaxRequestsInFlight: maxScrapes})))
 	mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Content-Type", "text/plain; charset=utf-8")
-		if err := c.Healthy(); err != nil {
+		switch err := c.Healthy(); {
+		case err == nil:
+			fmt.Fprintln(w, "ok")
+		case errors.Is(err, ErrDegraded):
+			fmt.Fprintln(w, err)
+		default:
 			w.WriteHeader(http.StatusServiceUnavailable)
 			fmt.Fprintln(w, err)
-			return
 		}
-		fmt.Fprintln(w, "ok")
 	})
 	s := &Server{addr: l.Addr(), done: make(chan struct{}), http: &http.Server{
 		Handler: mux, ReadHeaderTimeout: headerTimeout, WriteTimeout: writeTimeout, MaxHeaderBytes: maxHeader,

@@ -2,6 +2,7 @@ package metricsserver
 
 import (
 	"errors"
+	"fmt"
 	"io"
 	"net"
 	"net/http"
@@ -39,6 +40,10 @@ func TestServer(t *testing.T) {
 	unwell = errors.New("loading")
 	if code, body := get("/healthz"); code != 503 || body != "loading\n" {
 		t.Errorf("/healthz when unwell: %d %q", code, body)
+	}
+	unwell = fmt.Errorf("%w: on a detour", ErrDegraded)
+	if code, body := get("/healthz"); code != 200 || body != "degraded: on a detour\n" {
+		t.Errorf("/healthz when degraded: %d %q", code, body)
 	}
 	if code, _ := get("/"); code != 404 {
 		t.Errorf("/: %d", code)

@@ -20,9 +20,10 @@ const errSidecarsDisabled = "sidecar relays are disabled: set sidecar-relays to 
 
 // Watch describes a sidecar's watch.
 type Watch struct {
-	TLS       bool // it has reached a TLS port
-	OwnPort   bool // and not a forwarding port
-	Directory bool // see channel.Passed
+	TLS         bool // it has reached a TLS port
+	OwnPort     bool // and not a forwarding port
+	PrimaryPort bool // the forwarding port that leads to the primary
+	Directory   bool // see channel.Passed
 }
 
 // fromSidecar reports whether the connection is a sidecar's link, or a stream of one.
@@ -93,7 +94,7 @@ func (c *conn) serveWatch(t *tlsConn, p channel.Passed) error {
 }
 
 // referSidecar serves a sidecar that has reached a forwarding port, where it can only learn the nodes' own ports.
-func (s *Server) referSidecar(t *tlsConn) error {
+func (s *Server) referSidecar(t *tlsConn, primaryPort bool) error {
 	if err := t.SetDeadline(time.Now().Add(s.handshake)); err != nil {
 		return err
 	}
@@ -110,7 +111,7 @@ func (s *Server) referSidecar(t *tlsConn) error {
 	case !p.Watch:
 		return channel.Answer(t, "this is not the node's own port")
 	}
-	return s.nodes.Watch(s.ctx, t, Watch{TLS: s.ln.Files != nil, Directory: p.Directory})
+	return s.nodes.Watch(s.ctx, t, Watch{TLS: s.ln.Files != nil, PrimaryPort: primaryPort, Directory: p.Directory})
 }
 
 // encodeState returns what the client's carrier takes to the next primary.

@@ -54,7 +54,14 @@ func (c *conn) handshake(t *tlsConn, timeout time.Duration) error {
 
 // Handshake agrees on TLS with a client whose conversation is passed on. If the peer is a sidecar, Handshake serves
 // it to the end, and then fails.
-func (s *Server) Handshake(nc net.Conn) (net.Conn, error) {
+func (s *Server) Handshake(nc net.Conn) (net.Conn, error) { return s.handshakeToForward(nc, false) }
+
+// HandshakeOnPrimaryPort is Handshake for the port that forwards clients to the primary.
+func (s *Server) HandshakeOnPrimaryPort(nc net.Conn) (net.Conn, error) {
+	return s.handshakeToForward(nc, true)
+}
+
+func (s *Server) handshakeToForward(nc net.Conn, primaryPort bool) (net.Conn, error) {
 	var t *tlsConn
 	if s.ln.Files != nil {
 		t = newTLSConn(nc, s.ln.Files.Config(), s.handshakes)
@@ -65,7 +72,7 @@ func (s *Server) Handshake(nc net.Conn) (net.Conn, error) {
 	case err != nil:
 		return t, err
 	case channel.FromSidecar(t.ConnectionState()):
-		return t, errors.Join(s.referSidecar(t), io.EOF)
+		return t, errors.Join(s.referSidecar(t, primaryPort), io.EOF)
 	case s.ln.Files == nil:
 		return t, channel.ErrPlainPort
 	}

@@ -124,9 +124,17 @@ func runSidecar(cmd *cobra.Command, o *relayOptions) error {
 	if err != nil {
 		return err
 	}
-	m, err := o.metrics.Start(cmd.Context(), registry, s.Healthy)
+	m, err := o.metrics.Start(cmd.Context(), registry, func() error { return sidecarHealth(s.Healthy(), s.CutOff()) })
 	if err == nil {
 		<-cmd.Context().Done()
 	}
 	return errors.Join(err, m.Close(), s.Close())
+}
+
+// sidecarHealth returns what /healthz shows.
+func sidecarHealth(unhealthy, cutOff error) error {
+	if unhealthy != nil || cutOff == nil {
+		return unhealthy
+	}
+	return fmt.Errorf("%w: %w", metricsserver.ErrDegraded, cutOff)
 }

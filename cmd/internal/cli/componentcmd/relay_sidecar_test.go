@@ -2,12 +2,15 @@ package componentcmd
 
 import (
 	"context"
+	"errors"
 	"io"
 	"slices"
 	"strings"
 	"testing"
 
 	"github.com/spf13/pflag"
+
+	"github.com/redoubtdb/redoubt/internal/telemetry/metricsserver"
 )
 
 func TestSidecarFlags(t *testing.T) {
@@ -50,5 +53,18 @@ func TestSidecarFlags(t *testing.T) {
 		if err := cmd.ExecuteContext(ended); err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "secret") {
 			t.Errorf("%s: got %v, want %q", args, err, want)
 		}
+	}
+}
+
+func TestSidecarHealth(t *testing.T) {
+	down, cut := errors.New("no node answers"), errors.New("cannot reach the primary")
+	if err := sidecarHealth(nil, nil); err != nil {
+		t.Errorf("without a problem: %v", err)
+	}
+	if err := sidecarHealth(nil, cut); !errors.Is(err, metricsserver.ErrDegraded) || !errors.Is(err, cut) {
+		t.Errorf("on a detour: %v", err)
+	}
+	if err := sidecarHealth(down, cut); errors.Is(err, metricsserver.ErrDegraded) || !errors.Is(err, down) {
+		t.Errorf("without a path: %v", err)
 	}
 }

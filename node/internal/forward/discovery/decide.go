@@ -14,9 +14,11 @@ type address struct {
 	name string // that its certificate must list
 }
 
-func announced(hostPort string) address {
+func announced(hostPort string) address { return address{dial: hostPort, name: hostOf(hostPort)} }
+
+func hostOf(hostPort string) string {
 	host, _, _ := net.SplitHostPort(hostPort) // a malformed address fails when it is dialed
-	return address{dial: hostPort, name: host}
+	return host
 }
 
 // answer is the last View of a watch that is open.
@@ -33,6 +35,9 @@ type knowledge struct {
 	primary   answer    // Leads is 0 if there is none
 	answering int       // watches of the cluster
 	settled   bool      // the seeds are not needed
+
+	relays      []answer // of the seeds that forward clients to the primary, while that is not known
+	primaryHost string   // IP address of the last primary that was known
 }
 
 // next returns the knowledge after a change of the seeds or the answers.
@@ -54,8 +59,11 @@ func (k knowledge) next(seeds []address, answers []answer) knowledge {
 		for _, n := range k.nodes { // any of them may come back as the primary
 			now.add(n)
 		}
+		now.relays = slices.DeleteFunc(answers, func(a answer) bool { return !a.Forwards || !slices.Contains(seeds, a.from) })
+		now.primaryHost = k.primaryHost
 		return now
 	}
+	now.primaryHost = hostOf(now.primary.remote)
 	now.settled = slices.Contains(now.nodes, now.primary.from) && !slices.ContainsFunc(now.nodes, func(n address) bool {
 		return !slices.ContainsFunc(answers, func(a answer) bool { return a.from == n })
 	})

@@ -3,9 +3,11 @@ package discovery
 import (
 	"cmp"
 	"context"
+	"crypto/tls"
 	"crypto/x509"
 	"errors"
 	"fmt"
+	"net"
 	"strings"
 
 	"github.com/redoubtdb/redoubt/internal/crypto/tlsfiles"
@@ -32,12 +34,43 @@ func (d Dialer) dial(ctx context.Context, a address) (*tlsconn.Conn, error) {
 	if d.TLS == nil {
 		return channel.DialAsSidecar(ctx, a.dial, nil)
 	}
+	config, err := d.config(a)
+	if err != nil {
+		return nil, err
+	}
+	return channel.DialAsSidecar(ctx, a.dial, config)
+}
+
+// dialAsClient opens an ordinary connection to the port that has answered a watch, and verifies it as the watch did.
+func (d Dialer) dialAsClient(ctx context.Context, to answer) (net.Conn, error) {
+	if d.TLS == nil {
+		return new(net.Dialer).DialContext(ctx, "tcp", to.remote)
+	}
+	config, err := d.config(to.from)
+	if err != nil {
+		return nil, err
+	}
+
+	nc, err := new(net.Dialer).DialContext(ctx, "tcp", to.remote)
+	if err != nil {
+		return nil, err
+	}
+	conn, err := tlsconn.Connect(ctx, nc, config)
+	if err != nil {
+		nc.Close()
+		return nil, err
+	}
+	return conn, nil
+}
+
+// config reads the TLS files for a connection to a.
+func (d Dialer) config(a address) (*tls.Config, error) {
 	config, err := d.TLS.Config()
 	if err != nil {
 		return nil, err
 	}
 	config.ServerName = cmp.Or(d.ServerName, a.name)
-	return channel.DialAsSidecar(ctx, a.dial, config)
+	return config, nil
 }
 
 // explain adds what to do about the error of a watch.

@@ -22,15 +22,15 @@ var shop = Cluster{Name: "shop", ID: "1"}
 // Nodes of other versions send this.
 func TestViewFormat(t *testing.T) {
 	var got View
-	err := json.Unmarshal([]byte(`{"cluster":{"name":"shop","id":"1"},"leads":7,"nodes":["a:1"],"later":true}`), &got)
-	if err != nil || !got.equal(View{shop, 7, []string{"a:1"}, nil}) {
+	err := json.Unmarshal([]byte(`{"cluster":{"name":"shop","id":"1"},"leads":7,"nodes":["a:1"],"forwards":true,"later":true}`), &got)
+	if err != nil || !got.equal(View{Cluster: shop, Leads: 7, Nodes: []string{"a:1"}, Forwards: true}) {
 		t.Errorf("got %+v, %v", got, err)
 	}
 }
 
 func TestNext(t *testing.T) {
 	says := func(from string, c Cluster, leads int64, nodes ...string) answer {
-		return answer{View: View{c, leads, nodes, nil}, from: announced(from)}
+		return answer{View: View{Cluster: c, Leads: leads, Nodes: nodes}, from: announced(from)}
 	}
 	namesake, bank := Cluster{"shop", "2", 0}, Cluster{"bank", "3", 0}
 	before, seeds := knowledge{cluster: shop, nodes: []address{announced("a"), announced("b")}}, []address{announced("seed")}
@@ -72,7 +72,7 @@ type fakeNode struct {
 }
 
 func (n *fakeNode) say(leads int64, nodes ...string) {
-	n.view.Store(&View{shop, leads, nodes, nil})
+	n.view.Store(&View{Cluster: shop, Leads: leads, Nodes: nodes})
 	n.changes.Wake()
 }
 

@@ -34,7 +34,7 @@ type Config struct {
 	Sharded bool
 }
 
-// Finder tracks each shard's primary until Close. It owns a goroutine for each seed and each watch.
+// Finder tracks each shard's primary until Close. It owns a goroutine for each seed and each watch, and one for the detour.
 type Finder struct {
 	cfg     Config
 	ctx     context.Context
@@ -47,6 +47,8 @@ type Finder struct {
 	known   layout
 	seeds   []*seed
 	watches []*watch
+	since   map[int]time.Time // when each shard's primary was last found or lost
+	detour  detour
 }
 
 type seed struct {
@@ -63,7 +65,7 @@ type watch struct {
 
 // Start returns a Finder that knows no node yet.
 func Start(cfg Config) *Finder {
-	f := &Finder{cfg: cfg}
+	f := &Finder{cfg: cfg, since: map[int]time.Time{}}
 	f.ctx, f.cancel = context.WithCancel(context.Background())
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -71,6 +73,9 @@ func Start(cfg Config) *Finder {
 		s := new(seed)
 		f.seeds = append(f.seeds, s)
 		f.wg.Go(func() { f.resolve(s, hostPort) })
+	}
+	if !cfg.Sharded { // a cluster port leads to any node, which would redirect the client to an unreachable shard
+		f.wg.Go(f.keepDetour)
 	}
 	return f
 }
@@ -125,11 +130,21 @@ func (f *Finder) await(ctx context.Context, choose func(layout) (answer, error))
 	var p answer
 	var final error
 	if err := f.changes.Until(ctx, func() bool { p, final = choose(f.layout()); return p.Leads > 0 || final != nil }); err != nil {
-		return relay.Target{}, errors.Join(fmt.Errorf("no primary is known: %w", err), f.Healthy())
+		return relay.Target{}, f.noPrimary(err)
 	}
 	if final != nil {
 		return relay.Target{}, final
 	}
+	return f.target(p), nil
+}
+
+// noPrimary explains a wait that has ended with err.
+func (f *Finder) noPrimary(err error) error {
+	return errors.Join(fmt.Errorf("no primary is known: %w", err), f.Healthy())
+}
+
+// target describes a primary to the relay.
+func (f *Finder) target(p answer) relay.Target {
 	shard, epoch := p.Cluster.Shard, p.Leads
 	return relay.Target{
 		Addr: p.remote, Key: p.key(), Epoch: epoch, Shard: shard,
@@ -139,15 +154,20 @@ func (f *Finder) await(ctx context.Context, choose func(layout) (answer, error))
 		Follow: func(ctx context.Context) (relay.Target, error) {
 			return f.await(ctx, func(l layout) (answer, error) { return l.forSession(shard) })
 		},
-	}, nil
+	}
 }
 
-// Healthy returns nil if any node answers, and so also during a failover. Otherwise it says why none does.
+// Healthy returns why no client can be served: no node answers, or all shards are cut off and there is no detour.
+// It returns nil during a failover.
 func (f *Finder) Healthy() error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if f.known.answering() > 0 {
-		return nil
+		cuts := f.cuts()
+		if len(cuts) < len(f.known.members) || f.detour.open() {
+			return nil
+		}
+		return errors.Join(cuts...)
 	}
 	problems := []error{errors.New("no node answers")}
 	for _, s := range f.seeds {
@@ -220,11 +240,9 @@ func (f *Finder) update(ctx context.Context, change func()) {
 	if ctx.Err() != nil {
 		return
 	}
+	lastDetour := f.detour
 	change()
-	var seeds []address
-	for _, s := range f.seeds {
-		seeds = append(seeds, s.addresses...)
-	}
+	seeds := f.seedAddresses()
 	var answers []answer
 	for _, w := range f.watches {
 		if w.answer != nil {
@@ -237,8 +255,14 @@ func (f *Finder) update(ctx context.Context, change func()) {
 	} else {
 		f.known = f.known.nextStandalone(seeds, answers)
 	}
+	f.detour = f.detour.given(f.known.shards[0])
+	f.reportDetour(lastDetour)
 	for shard, k := range f.known.shards {
-		if p, log := k.primary, f.cfg.Logger; p.Leads > 0 && p.Leads != before.shards[shard].primary.Leads {
+		was, existed := before.shards[shard]
+		if !existed || (was.primary.Leads > 0) != (k.primary.Leads > 0) {
+			f.since[shard] = time.Now()
+		}
+		if p, log := k.primary, f.cfg.Logger; p.Leads > 0 && p.Leads != was.primary.Leads {
 			if f.cfg.Sharded {
 				log = log.With("shard", shard)
 			}
@@ -252,6 +276,14 @@ func (f *Finder) update(ctx context.Context, change func()) {
 	}
 	f.watchOnly(f.known.watched(seeds))
 	f.changes.Wake()
+}
+
+// seedAddresses returns the addresses of all seeds. f.mu is held.
+func (f *Finder) seedAddresses() (all []address) {
+	for _, s := range f.seeds {
+		all = append(all, s.addresses...)
+	}
+	return all
 }
 
 // mismatch returns why a node's answer is ignored, if it is.

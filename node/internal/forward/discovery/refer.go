@@ -13,8 +13,9 @@ import (
 )
 
 // Refer is an endpoint's side of a watch, after the hello. It forwards the views of the node that dial connects to, from
-// which the sidecar learns the nodes' own ports. So the nodes decide whether sidecars are allowed.
-func Refer(ctx context.Context, sidecar net.Conn, hello channel.Passed, dial func(context.Context) (net.Conn, error)) error {
+// which the sidecar learns the nodes' own ports. So the nodes decide whether sidecars are allowed. primaryPort is
+// View.Forwards.
+func Refer(ctx context.Context, sidecar net.Conn, hello channel.Passed, primaryPort bool, dial func(context.Context) (net.Conn, error)) error {
 	dialing, cancel := context.WithTimeout(ctx, silence/2) // the sidecar must still be waiting for the reason
 	defer cancel()
 	node, err := dial(dialing)
@@ -30,6 +31,7 @@ func Refer(ctx context.Context, sidecar net.Conn, hello channel.Passed, dial fun
 			answered, err = true, channel.Answer(sidecar, "")
 		}
 		v.Leads = 0 // this port takes no sidecar's clients
+		v.Forwards = primaryPort
 		if cmp.Or(err, json.NewEncoder(sidecar).Encode(v)) != nil {
 			node.Close()
 		}

@@ -25,7 +25,7 @@ func TestNextSharded(t *testing.T) {
 	one := &Directory{Topology: "t", Members: map[int][]string{0: {"a"}}, Removed: []int{1}}
 	other := &Directory{Topology: "u", Members: map[int][]string{0: {"x"}, 1: {"y"}}}
 	leads := func(from string, shard int, id string, d *Directory) answer {
-		return answer{View: View{Cluster{"shop", id, shard}, 1, []string{from}, d}, from: announced(from)}
+		return answer{View: View{Cluster: Cluster{"shop", id, shard}, Leads: 1, Nodes: []string{from}, Directory: d}, from: announced(from)}
 	}
 	a, b, seeds := leads("a", 0, "0", two), leads("b", 1, "1", two), []address{announced("seed")}
 	bank := leads("seed", 1, "9", other)

@@ -8,6 +8,9 @@
 // The configured addresses are seeds. They decide which cluster is meant, and are resolved and watched until every
 // address that the nodes announce has answered. An announced address is ignored once another cluster answers there.
 //
+// While a standalone cluster has no known primary, the sidecar sends PING through each seed that forwards clients to the
+// primary (View.Forwards). If that keeps working, only the sidecar is cut off, and new clients take that detour.
+//
 // In cluster mode, a View also names the node's shard, and has a Directory of all shards. Each shard is then tracked as
 // above, from its own nodes' answers only, and the directories give it further seeds.
 package discovery
@@ -50,10 +53,13 @@ type View struct {
 	Nodes   []string `json:"nodes"`           // announced addresses, plain or TLS like this port
 	// Directory answers channel.Passed.Directory in cluster mode. A line leaves it out if it has not changed.
 	Directory *Directory `json:"directory,omitempty"`
+	// Forwards says that this port forwards ordinary clients to the primary. A reader port does not, and an older
+	// version does not say.
+	Forwards bool `json:"forwards,omitempty"`
 }
 
 func (v View) equal(o View) bool {
-	return v.Cluster == o.Cluster && v.Leads == o.Leads && slices.Equal(v.Nodes, o.Nodes) && v.Directory.equal(o.Directory)
+	return v.Cluster == o.Cluster && v.Leads == o.Leads && v.Forwards == o.Forwards && slices.Equal(v.Nodes, o.Nodes) && v.Directory.equal(o.Directory)
 }
 
 // Serve is the node's side of a watch, after the hello. It calls view whenever changes wakes it, and closes nc.

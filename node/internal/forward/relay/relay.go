@@ -10,6 +10,8 @@
 //
 // The clients of one event loop share a link to each node (shared.go), unless the node is too old for that.
 //
+// A sidecar that is cut off from the primary sends new clients through another relay (detour.go).
+//
 // A forwarded connection starts with the client's real address and the intended epoch. The engine decides
 // whether to forward a command, and that decision is never inferred from a reply. An open transaction or a
 // blocked command is carried to the next primary as commands to run again.
@@ -85,6 +87,8 @@ type Target struct {
 	Shard int // with Config.Ports
 	// Follow, unless it is nil, replaces Find and FindToResume for a client that this node has taken.
 	Follow func(ctx context.Context) (Target, error)
+	// Detour is nil for a node. Only Find may return another relay, and all of its nodes must then have a Follow.
+	Detour *Detour
 }
 
 // Client is one that the relay has accepted, and where its conversation stands.
@@ -98,6 +102,8 @@ type Client struct {
 	done   bool      // it has said all that it will
 	left   int64     // epoch of the primary that has moved it on
 	outage time.Time // since when no resumable link has worked
+	// inDoubt says that its last link has broken with requests that may have run.
+	inDoubt bool
 
 	follow func(context.Context) (Target, error) // of its last Target
 }
@@ -125,6 +131,8 @@ type Config struct {
 	// never as Here. nil: connections are not resumed.
 	FindToResume func(ctx context.Context) (Target, error)
 	Resumptions  *Resumptions // required with FindToResume
+	// AwaitDetour waits until Find returns a Detour, or fails with ctx. nil: it never does.
+	AwaitDetour func(ctx context.Context) error
 	// Serve serves a client that was to reach this node; it does not wait. When the client has to go
 	// on elsewhere it gives it back to GoOn.
 	Serve func(r *Relay, c *Client)
@@ -162,6 +170,7 @@ type Relay struct {
 	refusal  lastRefusal
 	probes   atomic.Int32 // how many of conns are probes
 	admitted atomic.Int32 // how many of conns a node has taken
+	detoured atomic.Int32 // how many of those go through another relay
 	failures failures
 
 	mu        sync.Mutex
@@ -344,6 +353,9 @@ func (r *Relay) converse(c *Client) (err error) {
 		if !admitted {
 			admitted = true
 			r.admitted.Add(1)
+		}
+		if link.to.Detour != nil {
+			return r.passOnDetour(c, v, link)
 		}
 		if link.resumable {
 			if err := r.carry(c, v, link); err != nil {

@@ -96,6 +96,7 @@ func (s *resumable) run(link dialed) resume.Reason {
 		switch {
 		case l.moved:
 			s.c.State, s.c.Early, s.c.left, s.c.outage = l.state, l.rest, l.to.Epoch, time.Time{}
+			s.c.inDoubt = false
 			return ""
 		case l.closing != "":
 			return l.closing
@@ -170,6 +171,7 @@ func (s *resumable) replace(broken *leg, worked bool) (dialed, resume.Reason) {
 		cancel()
 	}
 	if err == nil && !unused {
+		s.c.inDoubt = request.Sent > request.At.In
 		link, err = s.r.reachInTurn(s.ctx, s.c.outage, s.r.cfg.FindToResume, s.c, func(p *channel.Passed) {
 			request.Waited = s.waited()
 			p.State, p.Resume = nil, &request

@@ -38,7 +38,7 @@ func (r *Relay) reachInTurn(ctx context.Context, since time.Time, find func(cont
 	if at := r.advanced.last(); at.After(queued) {
 		since = at
 	}
-	ctx, cancel := r.withPatience(ctx, since)
+	ctx, cancel := r.withPatience(ctx, since, c.inDoubt)
 	defer cancel()
 	if err := ctx.Err(); err != nil {
 		return dialed{}, r.refusal.explain(err)

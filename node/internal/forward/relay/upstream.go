@@ -115,7 +115,7 @@ func (r *Relay) lost(u *upstream) bool {
 		}
 		result <- err
 	})
-	for waited := time.Duration(0); waited < silentFor || u.moving.Load() && waited < silentInMove; waited += silentStep {
+	for waited := time.Duration(0); waited < u.allowedSilence(); waited += silentStep {
 		select {
 		case err := <-result:
 			return unroutable(err)
@@ -123,6 +123,17 @@ func (r *Relay) lost(u *upstream) bool {
 		}
 	}
 	return true
+}
+
+// allowedSilence is how long the upstream may take to answer a dial.
+func (u *upstream) allowedSilence() time.Duration {
+	switch {
+	case u.Detour != nil:
+		return silentOnDetour
+	case u.moving.Load():
+		return silentInMove
+	}
+	return silentFor
 }
 
 // unroutable reports whether a dial has failed for lack of a path to the host. Linux returns EINVAL for a blackhole

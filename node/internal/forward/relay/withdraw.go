@@ -42,18 +42,25 @@ func (r *Relay) reachUnlessWithdrawn(ctx context.Context, c *Client) (dialed, er
 }
 
 // withPatience limits the wait of an established connection that has had no primary since some time. While the port is
-// withdrawn, another machine would serve the client, so the wait is short.
-func (r *Relay) withPatience(ctx context.Context, since time.Time) (context.Context, context.CancelFunc) {
+// withdrawn or a detour works, the client would be served if it connected again, so the wait is short.
+//
+// A detour ends it at once, unless the connection has requests in doubt. Only a resumption can tell their outcome, and
+// the servers may be about to move the primary.
+func (r *Relay) withPatience(ctx context.Context, since time.Time, inDoubt bool) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithDeadline(ctx, since.Add(Patience))
-	if r.gate == nil {
+	atLeast, awaitAlternative := shortPatience, r.cfg.AwaitDetour
+	switch {
+	case r.gate != nil:
+		awaitAlternative = r.gate.awaitWithdrawal
+	case awaitAlternative == nil:
 		return ctx, cancel
+	case !inDoubt:
+		atLeast = 0
 	}
-	timer := time.AfterFunc(time.Until(since.Add(shortPatience)), func() {
-		_, open := r.gate.state()
-		select {
-		case <-open.Done():
+
+	timer := time.AfterFunc(time.Until(since.Add(atLeast)), func() {
+		if awaitAlternative(ctx) == nil {
 			cancel()
-		case <-ctx.Done():
 		}
 	})
 	return ctx, func() {
@@ -87,6 +94,17 @@ func (g *gate) state() (current net.Listener, open context.Context) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	return g.current, g.open
+}
+
+// awaitWithdrawal waits until the port is withdrawn, or fails with ctx.
+func (g *gate) awaitWithdrawal(ctx context.Context) error {
+	_, open := g.state()
+	select {
+	case <-open.Done():
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	}
 }
 
 // Addr implements net.Listener.
