@@ -15,6 +15,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
+	"github.com/redoubtdb/redoubt/internal/base/lookup"
 	"github.com/redoubtdb/redoubt/internal/config"
 	"github.com/redoubtdb/redoubt/internal/crypto/tlsfiles"
 	"github.com/redoubtdb/redoubt/internal/telemetry/audit"
@@ -171,7 +172,7 @@ func (c *Config) listenForClients() (own server.Listeners, err error) {
 // dialer connects to other nodes.
 func (c *Config) dialer() channel.Dialer {
 	if c.Network == nil {
-		return new(net.Dialer)
+		return lookup.Dialer{}
 	}
 	return c.Network
 }

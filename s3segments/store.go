@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/redoubtdb/redoubt/internal/base/lookup"
 	"github.com/redoubtdb/redoubt/internal/storage/storeurl"
 )
 
@@ -24,6 +25,7 @@ const (
 	// minRate, in bytes a second, is the slowest transfer that is waited for.
 	minRate = 256 << 10
 
+	// dialTimeout starts after the lookup. A connection that is too late for its attempt serves the next one.
 	dialTimeout = 3 * time.Second
 )
 
@@ -153,7 +155,7 @@ func OpenStore(ctx context.Context, c Config) (*Store, error) {
 		s.metrics = noObserver{}
 	}
 	s.http = &http.Client{
-		Transport: transport(c),
+		Transport: transport(c, lookup.System),
 		// A redirect is for the signer to follow, not for the HTTP client.
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 	}
@@ -180,12 +182,12 @@ func parseURL(raw string) (l storeurl.Location, prefix string, err error) {
 	return l, strings.TrimPrefix(l.Path+"/", "/"), nil
 }
 
-func transport(c Config) http.RoundTripper {
+func transport(c Config, names *lookup.Resolver) http.RoundTripper {
 	if c.Transport != nil {
 		return c.Transport
 	}
 	t := http.DefaultTransport.(*http.Transport).Clone()
-	t.DialContext = (&net.Dialer{Timeout: dialTimeout, KeepAlive: 30 * time.Second}).DialContext
+	t.DialContext = lookup.Dialer{Timeout: dialTimeout, KeepAlive: 30 * time.Second, Resolver: names}.DialContext
 	t.DialTLSContext = c.DialTLS
 	if storeurl.ServiceOf(c.URL) != storeurl.S3 { // with HTTP/2, every retry would use the same dead connection
 		t.Protocols, t.TLSClientConfig, t.TLSNextProto = new(http.Protocols), nil, nil

@@ -15,6 +15,7 @@ import (
 
 	"github.com/coreos/go-oidc/v3/oidc"
 
+	"github.com/redoubtdb/redoubt/internal/base/lookup"
 	"github.com/redoubtdb/redoubt/internal/base/textfile"
 )
 
@@ -26,9 +27,12 @@ const (
 	keysFor = 10 * time.Minute
 	// askEvery bounds how often an issuer is asked. The library asks for each signature that it
 	// does not know, and anybody can send those.
-	askEvery   = 2 * time.Second
-	askTimeout = 5 * time.Second
-	maxAnswer  = 1 << 20
+	askEvery = 2 * time.Second
+	// stepTimeout bounds the connection, the handshake and the wait for the answer. askTimeout bounds all of a request,
+	// and leaves its lookup the time to pass over two silent name servers.
+	stepTimeout = 5 * time.Second
+	askTimeout  = 3 * stepTimeout
+	maxAnswer   = 1 << 20
 	// maxWaiting for one issuer: one that hangs must leave room for other requests.
 	maxWaiting = 32
 )
@@ -58,6 +62,8 @@ type answer struct {
 func newIssuer(url, caFile string) (*issuer, error) {
 	t := http.DefaultTransport.(*http.Transport).Clone()
 	t.DisableKeepAlives = true // it is seldom asked, and so there is nothing to close
+	t.DialContext = lookup.Dialer{Timeout: stepTimeout}.DialContext
+	t.TLSHandshakeTimeout, t.ResponseHeaderTimeout = stepTimeout, stepTimeout
 	if caFile != "" {
 		pem, err := os.ReadFile(caFile)
 		if err == nil {

@@ -30,6 +30,7 @@ import (
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/base/backoff"
 	"github.com/redoubtdb/redoubt/internal/base/floating"
+	"github.com/redoubtdb/redoubt/internal/base/lookup"
 	"github.com/redoubtdb/redoubt/node/internal/forward/channel"
 	"github.com/redoubtdb/redoubt/node/internal/forward/relay"
 	"github.com/redoubtdb/redoubt/node/internal/netio/tlsconn"
@@ -320,7 +321,7 @@ const (
 // look finds out whether this host reaches the nodes: a firewall may be in between, and clients must
 // not be told of an endpoint that leads nowhere.
 func (c *held) look(ctx context.Context) error {
-	d := net.Dialer{Timeout: lookWithin}
+	d := lookup.Dialer{Timeout: lookWithin}
 	for reached := 0; ; reached = 0 {
 		all := c.known()
 		if c.cluster.ClusterPort != 0 {

@@ -18,6 +18,7 @@ import (
 
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/base/backoff"
+	"github.com/redoubtdb/redoubt/internal/base/lookup"
 	"github.com/redoubtdb/redoubt/internal/telemetry/insight"
 	"github.com/redoubtdb/redoubt/node/internal/forward/channel"
 )
@@ -51,7 +52,7 @@ type Dialer = channel.Dialer
 // NewOn is New for an observer that connects through dialer. A nil dialer uses TCP.
 func NewOn(cluster *etcdfence.Shard, dialer Dialer) *Observer {
 	if dialer == nil {
-		dialer = new(net.Dialer)
+		dialer = lookup.Dialer{}
 	}
 	return &Observer{cluster: cluster, dialer: dialer, links: map[string]*link{}}
 }

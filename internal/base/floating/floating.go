@@ -18,7 +18,7 @@ import (
 
 const (
 	bindEvery = time.Second
-	// lookupEvery is the interval, and the time limit, for resolving a name.
+	// lookupEvery is the pause between two lookups of a name, which only the resolver limits.
 	lookupEvery = 10 * time.Second
 )
 
@@ -100,11 +100,9 @@ func (l *listener) follow(shared string, resolve lookup) {
 	var resolved time.Time
 	for l.ctx.Err() == nil {
 		if time.Since(resolved) >= lookupEvery {
-			ctx, cancel := context.WithTimeout(l.ctx, lookupEvery)
-			if found, err := resolve(ctx, "ip", shared); err == nil {
+			if found, err := resolve(l.ctx, "ip", shared); err == nil {
 				wanted = candidates(found, l.at.Addr())
 			}
-			cancel()
 			resolved = time.Now()
 		}
 		l.bind(wanted)

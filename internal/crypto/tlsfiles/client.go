@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/redoubtdb/redoubt/internal/base/lookup"
 	"github.com/redoubtdb/redoubt/internal/base/textfile"
 )
 
@@ -61,19 +62,22 @@ func LoadPair(certFile, keyFile string) (tls.Certificate, error) {
 	return tls.X509KeyPair(cert, key)
 }
 
-// dialTimeout bounds a connection and its handshake.
+// dialTimeout bounds a connection after its lookup, and then its handshake.
 const dialTimeout = 5 * time.Second
 
 // Dial connects over TLS, for an HTTP transport.
 func (c Client) Dial(ctx context.Context, network, addr string) (net.Conn, error) {
+	return c.dial(ctx, lookup.System, network, addr)
+}
+
+func (c Client) dial(ctx context.Context, names *lookup.Resolver, network, addr string) (net.Conn, error) {
 	config, err := c.Config()
 	if err != nil {
 		return nil, err
 	}
 	config.NextProtos = []string{"h2", "http/1.1"}
-	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
-	defer cancel()
-	nc, err := (&tls.Dialer{NetDialer: &net.Dialer{KeepAlive: 30 * time.Second}, Config: config}).DialContext(ctx, network, addr)
+	dialer := lookup.Dialer{Timeout: dialTimeout, KeepAlive: 30 * time.Second, Resolver: names}
+	nc, err := dialer.DialTLS(ctx, network, addr, config)
 	if err != nil {
 		return nil, c.Explain(err)
 	}

@@ -2,13 +2,14 @@ package tlsfiles
 
 import (
 	"context"
-	"crypto/tls"
 	"errors"
 	"net"
 	"os"
 	"time"
 
 	"google.golang.org/grpc/credentials"
+
+	"github.com/redoubtdb/redoubt/internal/base/lookup"
 )
 
 // Credentials makes gRPC connections as Client says, reading the files anew for
@@ -54,7 +55,7 @@ func (c Client) Probe(ctx context.Context, addr string) error {
 		return err
 	}
 	config.NextProtos = []string{"h2"}
-	nc, err := (&tls.Dialer{Config: config}).DialContext(ctx, "tcp", addr)
+	nc, err := lookup.Dialer{}.DialTLS(ctx, "tcp", addr, config)
 	if err != nil {
 		return c.Explain(err)
 	}

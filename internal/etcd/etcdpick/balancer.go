@@ -1,7 +1,6 @@
 package etcdpick
 
 import (
-	"net"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -10,6 +9,8 @@ import (
 	"google.golang.org/grpc/balancer"
 	"google.golang.org/grpc/balancer/base"
 	"google.golang.org/grpc/resolver"
+
+	"github.com/redoubtdb/redoubt/internal/base/lookup"
 )
 
 // policy is the name that the balancer has in gRPC.
@@ -29,7 +30,7 @@ func init() { balancer.Register(builder{}) }
 // round_robin, which is therefore not listened to. No proxy of the environment
 // (HTTPS_PROXY) comes between: all members would be one behind it. Every client needs
 // these options, which also bound the reconnect backoff.
-func DialOptions() []grpc.DialOption { return dialOptions(new(net.Dialer).DialContext) }
+func DialOptions() []grpc.DialOption { return dialOptions(lookup.Dialer{}.DialContext) }
 
 func dialOptions(dial dialFunc) []grpc.DialOption {
 	return []grpc.DialOption{

@@ -16,6 +16,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/redoubtdb/redoubt/internal/base/lookup"
 	"github.com/redoubtdb/redoubt/internal/crypto/tlsfiles"
 	"github.com/redoubtdb/redoubt/internal/server/home"
 	"github.com/redoubtdb/redoubt/internal/server/roster"
@@ -130,9 +131,16 @@ func pinned(fingerprint string, anyDate bool) *tls.Dialer {
 	}}
 }
 
+// byName is d.DialContext for an address that may have a name. A lookup that outlasts dialTimeout serves the next attempt.
+func byName(d *tls.Dialer) func(ctx context.Context, network, addr string) (net.Conn, error) {
+	return func(ctx context.Context, network, addr string) (net.Conn, error) {
+		return lookup.Dialer{}.DialTLS(ctx, network, addr, d.Config)
+	}
+}
+
 // RequestJoin registers a machine through the server at addr.
 func RequestJoin(ctx context.Context, addr string, t roster.Token, m roster.Machine, version string) (Welcome, error) {
-	c := newClient(pinned(t.CA, false).DialContext)
+	c := newClient(byName(pinned(t.CA, false)))
 	defer c.Close()
 	return Join.call(ctx, c, addr, "", JoinRequest{Secret: t.Secret, Machine: m, Version: version})
 }

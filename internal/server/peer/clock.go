@@ -45,7 +45,7 @@ func readClock(ctx context.Context, dialer *tls.Dialer, addr string) (wallclock.
 	if err != nil {
 		return wallclock.Offset{}, err
 	}
-	once := newClient(dialer.DialContext)
+	once := newClient(byName(dialer))
 	defer once.Close()
 	asked := time.Now()
 	r, err := once.transport.RoundTrip(request)

@@ -22,6 +22,7 @@ import (
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/flags"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/usage"
 	"github.com/redoubtdb/redoubt/etcdfence"
+	"github.com/redoubtdb/redoubt/internal/base/lookup"
 	"github.com/redoubtdb/redoubt/internal/config"
 	"github.com/redoubtdb/redoubt/internal/crypto/tlsfiles"
 	"github.com/redoubtdb/redoubt/internal/dev"
@@ -152,7 +153,10 @@ func (c *Options) Missing(needEtcd, needStore bool) []string {
 
 // DialEtcd returns a client without waiting for a connection. With TLS, it first checks that the certificates are
 // accepted, because the client would retry a failed handshake forever.
+//
+// It does wait for the lookup of a member's name, which a silent name server makes longer than ReachTimeout.
 func (c *Options) DialEtcd(ctx context.Context) (*clientv3.Client, error) {
+	lookup.System.AwaitAny(ctx, hostsOf(c.EtcdURLs()))
 	cfg := clientv3.Config{
 		Endpoints: c.Etcd, DialTimeout: etcdDialTimeout, DialKeepAliveTime: etcdPing, DialKeepAliveTimeout: etcdPingTimeout,
 		Logger: zap.NewNop(), DialOptions: etcdpick.DialOptions(),
@@ -168,6 +172,17 @@ func (c *Options) DialEtcd(ctx context.Context) (*clientv3.Client, error) {
 		return nil, fmt.Errorf("connect to etcd: %w", err)
 	}
 	return cli, nil
+}
+
+// hostsOf returns the hosts of etcd's URLs, apart from Unix sockets.
+func hostsOf(urls []string) (hosts []string) {
+	for _, raw := range urls {
+		u, err := url.Parse(raw)
+		if err == nil && (u.Scheme == "http" || u.Scheme == "https") {
+			hosts = append(hosts, u.Hostname())
+		}
+	}
+	return hosts
 }
 
 func (c *Options) newEtcdClient(cfg clientv3.Config) (*clientv3.Client, error) {

@@ -3,7 +3,6 @@ package nodeconn
 import (
 	"cmp"
 	"context"
-	"crypto/tls"
 	"errors"
 	"fmt"
 	"io"
@@ -22,6 +21,7 @@ import (
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/output"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/target"
 	"github.com/redoubtdb/redoubt/etcdfence"
+	"github.com/redoubtdb/redoubt/internal/base/lookup"
 	"github.com/redoubtdb/redoubt/internal/crypto/tlsfiles"
 	"github.com/redoubtdb/redoubt/internal/dev"
 	"github.com/redoubtdb/redoubt/internal/jobs/admin"
@@ -123,7 +123,7 @@ func (a *Access) dial(ctx context.Context, s *target.Session, addr string, overT
 }
 
 func (a *Access) dialClient(ctx context.Context, addr string, overTLS bool) (net.Conn, error) {
-	d := net.Dialer{Timeout: connect.ReachTimeout}
+	d := lookup.Dialer{Timeout: connect.ReachTimeout}
 	if !overTLS {
 		return d.DialContext(ctx, "tcp", addr)
 	}
@@ -131,7 +131,7 @@ func (a *Access) dialClient(ctx context.Context, addr string, overTLS bool) (net
 	if err != nil {
 		return nil, err
 	}
-	nc, err := (&tls.Dialer{NetDialer: &d, Config: config}).DialContext(ctx, "tcp", addr)
+	nc, err := d.DialTLS(ctx, "tcp", addr, config)
 	return nc, a.Files.Explain(err)
 }
 

@@ -28,6 +28,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/redoubtdb/redoubt/internal/base/lookup"
 	"github.com/redoubtdb/redoubt/node/internal/cluster"
 	"github.com/redoubtdb/redoubt/node/internal/forward/resume"
 	"github.com/redoubtdb/redoubt/node/internal/netio/tlsconn"
@@ -55,7 +56,7 @@ type Identity struct {
 }
 
 // NewIdentity makes a key for a process that connects over TCP.
-func NewIdentity() (*Identity, error) { return NewIdentityOn(new(net.Dialer)) }
+func NewIdentity() (*Identity, error) { return NewIdentityOn(lookup.Dialer{}) }
 
 // NewIdentityOn makes a key for a process that connects through dialer.
 func NewIdentityOn(dialer Dialer) (*Identity, error) {

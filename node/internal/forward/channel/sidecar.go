@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/redoubtdb/redoubt/internal/base/lookup"
 	"github.com/redoubtdb/redoubt/node/internal/netio/tlsconn"
 )
 
@@ -121,7 +122,7 @@ func DialAsSidecar(ctx context.Context, addr string, config *tls.Config) (*tlsco
 		}
 		return nil
 	}
-	nc, err := new(net.Dialer).DialContext(ctx, "tcp", addr)
+	nc, err := lookup.Dialer{}.DialContext(ctx, "tcp", addr)
 	if err != nil {
 		return nil, err
 	}

@@ -13,6 +13,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/redoubtdb/redoubt/internal/test/nameserver"
+	"github.com/redoubtdb/redoubt/internal/test/testenv"
 	"github.com/redoubtdb/redoubt/node/internal/forward/channel"
 	"github.com/redoubtdb/redoubt/node/internal/forward/relay"
 )
@@ -130,5 +132,20 @@ func TestFinderFollowsTheHighestEpoch(t *testing.T) {
 	}
 	if next, err := f.Primary(ctx, AnyShard); err != nil || next.Addr != b.addr || next.Epoch != 2 {
 		t.Errorf("got %+v, %v", next, err)
+	}
+}
+
+func TestFinderStartsWhileANameServerIsSilent(t *testing.T) {
+	t.Parallel()
+	ctx, cancel := context.WithTimeout(t.Context(), testenv.Patience)
+	defer cancel()
+	n := startFakeNode(t)
+	n.say(1, n.addr)
+	_, port, _ := net.SplitHostPort(n.addr)
+	slow := nameserver.Slow(t, nameserver.SilentFirst)
+	f := Start(Config{Seeds: []string{"db.test:" + port}, Logger: slog.New(slog.DiscardHandler), Lookup: slow})
+	defer f.Close()
+	if _, err := f.Primary(ctx, AnyShard); err != nil {
+		t.Error(err)
 	}
 }

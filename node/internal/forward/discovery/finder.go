@@ -185,9 +185,7 @@ func (f *Finder) Healthy() error {
 func (f *Finder) resolve(s *seed, hostPort string) {
 	host, port, _ := net.SplitHostPort(hostPort) // a malformed seed fails in the lookup
 	for f.changes.Until(f.ctx, func() bool { return !f.layout().settled() }) == nil {
-		ctx, cancel := context.WithTimeout(f.ctx, silence)
-		ips, err := f.cfg.Lookup(ctx, host)
-		cancel()
+		ips, err := f.cfg.Lookup(f.ctx, host) // a limit here could end it before the resolver asks the next name server
 		f.update(f.ctx, func() {
 			if f.report(&s.problem, hostPort, err); err != nil {
 				return
