@@ -18,11 +18,14 @@ import (
 // The names that Client and Sidecar take.
 var (
 	Clients  = []string{"redis-py", "ioredis", "go-redis", "lettuce"}
-	Sidecars = []string{Systemd, "compose", "kubernetes"}
+	Sidecars = []string{Systemd, compose, "kubernetes"}
 )
 
 // Systemd is the sidecar that needs no image.
 const Systemd = "systemd"
+
+// compose is the sidecar that has an address of its own.
+const compose = "compose"
 
 // Cluster says how to reach a cluster.
 type Cluster struct {
@@ -77,6 +80,12 @@ func Sidecar(kind string, c Cluster, image string) (string, error) {
 		Args                    []string
 	}{Cluster: c, Image: image, CASource: c.CAFile, CAPath: "/etc/redoubt-sidecar/" + c.Name + "-ca.pem"}
 	data.Args = append(c.RelayArgs(data.CAPath), "--maxclients", "0") // as many as the nodes admit
+	if kind == compose {
+		data.Args = append(data.Args, "--listen", ":6379")
+		if c.ClusterMode { // the container's IP address can change with a restart
+			data.Args = append(data.Args, "--shard-host", "redoubt-"+c.Name)
+		}
+	}
 	if !filepath.IsAbs(c.CAFile) {
 		data.CASource = "./" + c.CAFile
 	}

@@ -100,9 +100,31 @@ func TestContainersMountTheirCA(t *testing.T) {
 			var parsed any
 			must(t, yaml.Unmarshal([]byte(text), &parsed))
 			got := fmt.Sprint(parsed)
-			if !strings.Contains(got, "[relay --nodes a:1,b:1"+flag+" --shard-port 7000 --maxclients 0]") || strings.Contains(got, mount) != (ca != "") {
+			if !strings.Contains(got, "[relay --nodes a:1,b:1"+flag+" --shard-port 7000 --maxclients 0") || strings.Contains(got, mount) != (ca != "") {
 				t.Errorf("%s with the CA %q: %s", kind, ca, got)
 			}
+		}
+	}
+}
+
+// An application in the relay's network namespace could publish no ports, and would lose its network when the relay restarts.
+func TestComposeRelayIsAnOrdinaryService(t *testing.T) {
+	for sharded, want := range map[bool]string{false: " --listen :6379", true: " --listen :6379 --shard-host redoubt-shop"} {
+		text, err := Sidecar("compose", Cluster{Name: "shop", Addresses: []string{"a:1"}, ClusterMode: sharded}, "image")
+		must(t, err)
+		var file struct {
+			Services map[string]struct{ Command, Networks, Ports []string }
+			Networks map[string]struct{ Internal bool }
+		}
+		must(t, yaml.Unmarshal([]byte(text), &file))
+
+		relay := file.Services["redoubt-shop"]
+		network, declared := file.Networks["redoubt-shop"]
+		if !strings.HasSuffix(strings.Join(relay.Command, " "), want) || strings.Contains(text, "network_mode") {
+			t.Errorf("the application cannot reach the relay by its name:\n%s", text)
+		}
+		if !slices.Equal(relay.Networks, []string{"redoubt-shop"}) || len(relay.Ports) > 0 || !declared || network.Internal {
+			t.Errorf("the relay needs a private network with a route to the servers:\n%s", text)
 		}
 	}
 }
