@@ -66,6 +66,7 @@ var actions = map[string]action{
 	"unreachable-primary": {filterPrimary, nil},
 	"cut-link":            {cutLinkToPrimary, nil},
 	"bucket-route":        {cutPrimaryFromBucket, nil},
+	"cut-sidecar":         {cutSidecarFromPrimary, nil},
 	"etcd-pauses":         {pauseEtcdRepeatedly, nil},
 
 	"unfit-replica":     {filterReplicaThenLosePrimary, nil},
