@@ -1644,6 +1644,7 @@ components:
         free_bytes: {type: integer}
         total_bytes: {type: integer}
         error: {type: string, description: "Why the sizes are unknown"}
+        read_only: {type: boolean, description: "The file system refuses all writes"}
     ClusterHealth:
       type: object
       properties:

@@ -79,6 +79,8 @@ type Disk struct {
 	Free  int64  `json:"free_bytes"`
 	Total int64  `json:"total_bytes"`
 	Error string `json:"error,omitempty"` // why the sizes are unknown
+	// ReadOnly is set if the file system refuses all writes, as it does after an I/O error.
+	ReadOnly bool `json:"read_only,omitempty"`
 }
 
 // ClusterHealth describes a managed cluster. It is not checked while it is being created or deleted.

@@ -30,6 +30,7 @@ func derive(f Facts, checks *[]Check) wire.Health {
 	all.checks, all.serverless = checks, f.Installation == nil
 	if f.Installation != nil {
 		all.machines = f.Installation.Machines
+		all.noQuorum = !f.Installation.Quorum && !f.Installation.Unreported
 		all.checkInstallation(*f.Installation, f.Fleet)
 	}
 	switch {
@@ -48,7 +49,7 @@ func derive(f Facts, checks *[]Check) wire.Health {
 		all.ofCluster(c.Spec.Name).checkCluster(*c)
 	}
 	all.checkExamination(f.Examination)
-	slices.SortStableFunc(h.Conditions, func(a, b wire.Condition) int { return b.Severity.Compare(a.Severity) })
+	slices.SortStableFunc(h.Conditions, byUrgency)
 	h.State = wire.StateOf(h.Conditions)
 	// Planned work raises no condition, but a script that waits for ok must not stop the next machine yet.
 	if h.State == wire.SeverityOK && slices.ContainsFunc(h.Machines, func(m wire.MachineHealth) bool { return m.State == unknown }) {

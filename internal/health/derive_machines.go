@@ -46,6 +46,8 @@ func (s subject) checkInstallation(in Installation, fleet *Fleet) {
 			s.checkReport(m, in.Quorum)
 			s.checkLinks(m, in, causes)
 			s.checkNodePorts(m, fleet)
+		} else {
+			s.checkDisks(in.disksOf(m))
 		}
 		if m.State = wire.StateOf(s.health.Conditions[before:]); m.Vitals != nil {
 			m.Disks = m.Vitals.Disks
@@ -78,6 +80,10 @@ func (s subject) reportNoQuorum(in Installation, c causes) {
 			message += "; " + m.describeFrozen()
 		}
 		advice = "Leave the nodes running. " + frozenAdvice(frozen...)
+	}
+	if faults, repair := in.describeUnwritableVoters(); faults != "" {
+		message += "; " + faults
+		advice = repair
 	}
 	s.advise(condition.NoQuorum, critical, message, advice)
 }
@@ -130,6 +136,8 @@ func (s subject) checkPresence(m Machine, in Installation, fleet *Fleet, c cause
 	case in.excuses(m), c.breaksTLS(m.Name), m.heldUp() && len(c.slowDisks) > 0:
 	case !m.Up && m.Clock != nil && c.breaksTLS(in.SeenFrom):
 		s.advise(condition.ReportMissing, unknown, fmt.Sprintf("server %s is running, but cannot be checked from %s, whose clock is wrong", m.Name, in.SeenFrom), "Run `redoubt status` on {machine}.")
+	case !m.Up && !quorum:
+		s.advise(condition.MachineDown, warning, fmt.Sprintf("%s %s does not answer at %s", m.Role, m.Name, m.Address), startWithoutQuorum)
 	case !m.Up:
 		s.add(condition.MachineDown, warning, "%s %s does not answer at %s%s", m.Role, m.Name, m.Address, risk)
 	case m.frozenVoter():
@@ -159,16 +167,7 @@ func (s subject) checkReport(m Machine, quorum bool) {
 }
 
 func (s subject) checkVitals(v Vitals) {
-	for _, d := range v.Disks {
-		switch s := s.in(d.Path); {
-		case d.Error != "":
-			s.advise(condition.ReportMissing, unknown, fmt.Sprintf("the free space of %s on %s is unknown: %s", d.Path, s.machine, d.Error), "Check that disk and its mount.")
-		case d.Free < condition.DiskFull:
-			s.add(condition.DiskSpace, critical, "the disk of %s on %s is full: %s free", d.Path, s.machine, size(d.Free))
-		case d.Free < max(condition.DiskLow, min(d.Total/100*condition.DiskLowPercent, condition.DiskAmple)):
-			s.add(condition.DiskSpace, warning, "the disk of %s on %s has only %s of %s free", d.Path, s.machine, size(d.Free), size(d.Total))
-		}
-	}
+	s.checkDisks(v.Disks)
 	if v.NoTempSpace {
 		s.in("temporary files").add(condition.DiskSpace, warning, "%s refuses the temporary files of snapshots, mirrors and imports, because only its disk's reserve is free", s.machine)
 	}

@@ -53,6 +53,8 @@ type Installation struct {
 	Machines   []Machine
 	// BucketClock is the checking machine's own reading, if it has one.
 	BucketClock *wallclock.Offset
+	// LocalDisks are those of SeenFrom. A command measures them if that server does not run.
+	LocalDisks []wire.Disk
 }
 
 // Machine is one server. The State and Disks of its MachineHealth are not set.

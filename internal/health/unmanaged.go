@@ -47,6 +47,7 @@ func (f *Facts) Cluster(name string) *Cluster {
 type deployment struct {
 	serverless bool // it has no `redoubt server`
 	unmanaged  bool // no control plane is responsible for the subject
+	noQuorum   bool // its servers reach no quorum of etcd
 }
 
 // fit completes advice. It is written for servers, and is replaced where its commands would not work.
@@ -55,6 +56,9 @@ func (s subject) fit(row condition.Row, advice string) string {
 	needsControl := advice == row.Advice || strings.Contains(advice, "redoubt cluster ") || strings.Contains(advice, "redoubt parameter-group ")
 	if s.serverless && (needsServer || s.unmanaged && needsControl) {
 		advice = cmp.Or(row.AdviceByHand(), advice)
+	}
+	if s.noQuorum && needsQuorum(advice) {
+		advice = "Restore etcd's quorum first. " + advice
 	}
 	if s.serverless && s.unmanaged { // a configuration file or a directory names the cluster
 		return verdict.NameCluster(condition.Fill(advice, s.cluster, s.machine), s.cluster)

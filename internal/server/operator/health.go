@@ -13,6 +13,7 @@ import (
 	"github.com/redoubtdb/redoubt/internal/server/peer"
 	"github.com/redoubtdb/redoubt/internal/server/roster"
 	"github.com/redoubtdb/redoubt/internal/server/timing"
+	"github.com/redoubtdb/redoubt/internal/server/vitals"
 )
 
 // MemberMetrics implements doctor.Servers.
@@ -43,6 +44,7 @@ func (in *Installation) HealthFacts(ctx context.Context, only string) health.Fac
 	in.reload()
 	f := c.Facts(ctx, in.State, only)
 	in.addBucketClock(ctx, f.Installation)
+	in.addLocalDisks(f.Installation)
 	return f
 }
 
@@ -56,12 +58,20 @@ func (in *Installation) MachinesHealth(ctx context.Context, s roster.Survey, quo
 		f.Fleet = health.GatherNodes(ctx, in.etcd)
 	}
 	in.addBucketClock(ctx, f.Installation)
+	in.addLocalDisks(f.Installation)
 
 	fragility = health.Fragility(f)
 	if f.Fleet != nil {
 		f.Fleet.Clusters = nil // their nodes were not asked
 	}
 	return health.Derive(f), fragility
+}
+
+// addLocalDisks measures this machine's disks if its server is down, because they may be the reason.
+func (in *Installation) addLocalDisks(seen *health.Installation) {
+	if slices.ContainsFunc(seen.Machines, func(m health.Machine) bool { return m.Name == seen.SeenFrom && !m.Up }) {
+		seen.LocalDisks = vitals.MeasureDisks(in.Dir)
+	}
 }
 
 // addBucketClock reads the bucket's clock if servers run, but none can be asked for its own reading. That is how a

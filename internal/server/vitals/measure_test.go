@@ -5,6 +5,8 @@ import (
 	"testing"
 	"testing/fstest"
 	"time"
+
+	"golang.org/x/sys/unix"
 )
 
 func TestSyncMeter(t *testing.T) {
@@ -35,6 +37,16 @@ func TestSnapshotWatch(t *testing.T) {
 		proc["7/stat"] = &fstest.MapFile{Data: fmt.Appendf(nil, "7 (a) b) S %d 0 0 0 0 0 0 0 0 0 %d 0 0 0 0 0 0 0 %d 0", step.parent, step.ticks, step.started)}
 		if got := fmt.Sprint(w.observe(1, time.Unix(int64(60*minute), 0))); got != step.want {
 			t.Errorf("%+v: %s", step, got)
+		}
+	}
+}
+
+func TestReadOnlyAfterError(t *testing.T) {
+	const mountInfo = "25 1 8:1 / / rw,relatime shared:1 - ext4 /dev/sda1 rw,errors=remount-ro\n" +
+		"26 25 8:17 / /var/lib rw,relatime shared:2 - ext4 /dev/sdb1 rw,errors=remount-ro,emergency_ro\n"
+	for minor, want := range map[uint32]bool{1: false, 17: true, 33: false} {
+		if got := readOnlyAfterError(mountInfo, unix.Mkdev(8, minor)); got != want {
+			t.Errorf("8:%d: %t", minor, got)
 		}
 	}
 }

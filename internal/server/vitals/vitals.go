@@ -3,7 +3,6 @@ package vitals
 import (
 	"context"
 	"errors"
-	"io/fs"
 	"os"
 	"slices"
 	"sync"
@@ -11,7 +10,6 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/redoubtdb/redoubt/control/wire"
 	"github.com/redoubtdb/redoubt/internal/base/backoff"
 	"github.com/redoubtdb/redoubt/internal/base/diskspace"
 	"github.com/redoubtdb/redoubt/internal/cadence"
@@ -75,7 +73,7 @@ func (m *Meter) WatchMachine(ctx context.Context, dir home.Dir, memberHealth fun
 		if serving() {
 			etcd, _ = memberHealth(ctx) // the machine's status reports a failure
 		}
-		disks, spare, expiry := measureDisks(dir), diskspace.Spare(dir.Path(home.Temp)), caExpiry(dir)
+		disks, spare, expiry := MeasureDisks(dir), diskspace.Spare(dir.Path(home.Temp)), caExpiry(dir)
 		m.mu.Lock()
 		m.last.EtcdInUse, m.last.EtcdQuota, m.last.EtcdFull = etcd.InUse, etcd.Quota, etcd.Full
 		m.last.Disks, m.last.NoTempSpace, m.last.CAExpiry, m.measured = disks, spare <= 0, expiry, time.Now()
@@ -175,29 +173,6 @@ func (m *Meter) BucketInDoubt(patience time.Duration) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return m.last.BucketError != "" || !m.reading.IsZero() && time.Since(m.reading) > patience
-}
-
-// measureDisks returns each file system of a server's directory once.
-func measureDisks(dir home.Dir) (disks []wire.Disk) {
-	var seen []unix.Stat_t
-	for _, name := range []string{"", home.Etcd, home.Temp, home.Agent} {
-		var file unix.Stat_t
-		var system unix.Statfs_t
-		path := dir.Path(name)
-		err := unix.Stat(path, &file)
-		if err == nil {
-			err = unix.Statfs(path, &system)
-		}
-		switch {
-		case name == home.Etcd && errors.Is(err, fs.ErrNotExist): // a worker has none
-		case err != nil:
-			disks = append(disks, wire.Disk{Path: path, Error: err.Error()})
-		case !slices.ContainsFunc(seen, func(other unix.Stat_t) bool { return other.Dev == file.Dev }):
-			seen = append(seen, file)
-			disks = append(disks, wire.Disk{Path: path, Free: int64(system.Bavail) * int64(system.Bsize), Total: int64(system.Blocks) * int64(system.Bsize)})
-		}
-	}
-	return disks
 }
 
 // caExpiry returns when the first of the two CAs expires, or zero if one cannot be read.

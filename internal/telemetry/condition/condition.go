@@ -20,6 +20,7 @@ const (
 	ControlPlaneHalted = "ControlPlaneHalted"
 	EtcdMembersDiffer  = "EtcdMembersDiffer"
 	DiskSpace          = "DiskSpace"
+	DiskReadOnly       = "DiskReadOnly"
 	EtcdSpace          = "EtcdSpace"
 	QuotaTooSmall      = "QuotaTooSmall"
 	ChangeUnfinished   = "ChangeUnfinished"

@@ -18,6 +18,7 @@ var etcdRows = []Row{
 		Steps: []string{
 			"Leave the nodes running, and do not restore etcd from a backup.",
 			"Run `redoubt status` on each server that you can reach. If only one reports this condition, it is cut off and the others still serve: repair its network.",
+			"If it shows [DiskSpace](#diskspace) or [DiskReadOnly](#diskreadonly), fix those disks first.",
 			"On each server that is down, run `systemctl start redoubt-server`. If the servers are running, repair the network between them. " +
 				"Writes resume about three seconds after the quorum.",
 			killFrozenMember,

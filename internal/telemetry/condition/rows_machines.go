@@ -15,7 +15,7 @@ var machineRows = []Row{
 			"On {machine}, run `systemctl start redoubt-server`. If the server exits again, `journalctl -u redoubt-server` shows why.",
 			"If it is already running, repair the network between it and the other servers.",
 			"If the server is lost for good, run `redoubt server remove {machine}` on another server. " +
-				"Then [join a replacement](install.md#replace-a-machine), and update the DNS name.",
+				"Then [join a replacement](install.md#replace-a-machine), and update the DNS name. A removal needs etcd's quorum, so resolve [NoQuorum](#noquorum) first.",
 		},
 		Done: "`redoubt server ls` prints `Redundant`.",
 	},
@@ -105,6 +105,20 @@ var machineRows = []Row{
 			"If the server has exited, run `systemctl start redoubt-server`.",
 		},
 		Done: "`redoubt status` no longer shows `DiskSpace`.",
+	},
+	{
+		Code:   DiskReadOnly,
+		Area:   AreaDisks,
+		Levels: []Level{{Severity: Critical, When: "A file system of the server's directory is read-only."}},
+		Impact: "The server cannot start nodes or renew its certificates, and its etcd member stops. If that happens to most voters, writes stop.",
+		Advice: "Look for I/O errors with `journalctl -k` on {machine}. Repair the file system and mount it read-write, or replace the disk.",
+		Steps: []string{
+			"Run `redoubt status`, which names the directory. On {machine}, `journalctl -k` shows whether the kernel has made it read-only after an I/O error.",
+			"If there is no error, mount the file system read-write again.",
+			"Otherwise stop the server, and repair the file system. If the disk has failed, [replace the machine](install.md#replace-a-machine).",
+			"If the server has exited, run `systemctl start redoubt-server`.",
+		},
+		Done: "`redoubt status` no longer shows `DiskReadOnly`.",
 	},
 	{
 		Code: CertificateExpiring,
