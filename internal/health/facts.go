@@ -16,6 +16,7 @@ import (
 	"github.com/redoubtdb/redoubt/control/wire"
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/base/wallclock"
+	"github.com/redoubtdb/redoubt/internal/etcd/userrules"
 	"github.com/redoubtdb/redoubt/internal/health/probe"
 	"github.com/redoubtdb/redoubt/internal/history/clusterlog"
 	"github.com/redoubtdb/redoubt/internal/history/scrub"
@@ -160,6 +161,7 @@ type Cluster struct {
 	Scrubs  map[int]scrub.Status
 	Mirrors []mirror.Status
 	Standby fitness.Findings
+	Users   userrules.Users // read only if it inherits some
 	// The nodes' answers were given between these two times.
 	Asked, Answered time.Time
 

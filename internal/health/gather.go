@@ -232,6 +232,12 @@ func (c *Cluster) ReadReports(ctx context.Context, cluster admin.Cluster, o *obs
 	if c.Standby, err = pairstore.Findings(ctx, etcd, c.Spec.Name); err != nil {
 		return err
 	}
+	if c.inheritsUsers() {
+		c.Users, err = ReadUsers(ctx, etcd, c.Spec.Name)
+		if err != nil {
+			return err
+		}
+	}
 	unchanged := func(h level.Hold) level.Hold { return h } // so nothing is written
 	if c.Hold, err = etcdfence.OpenCluster(etcd, c.Spec.Name, etcdfence.Options{}).UpdateHold(ctx, unchanged); err != nil && !errors.Is(err, wal.ErrCorrupt) {
 		return err // a damaged hold finalizes nothing

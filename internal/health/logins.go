@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 
+	clientv3 "go.etcd.io/etcd/client/v3"
+
 	"github.com/redoubtdb/redoubt/control/spec"
 	"github.com/redoubtdb/redoubt/control/store"
 	"github.com/redoubtdb/redoubt/internal/etcd/userrules"
@@ -33,13 +35,35 @@ func readLockedACLs(ctx context.Context, resources *store.Store) (map[string]boo
 	return locked, nil
 }
 
-// inheritsUsers reports whether a cluster may have users from its source, which its ACL does not list.
+// ReadUsers returns the managed users that a cluster's nodes have.
+func ReadUsers(ctx context.Context, etcd clientv3.KV, cluster string) (userrules.Users, error) {
+	prefix := "/redoubt/" + cluster + "/"
+	resp, err := etcd.Get(ctx, prefix+"users/", clientv3.WithPrefix())
+	if err != nil {
+		return nil, err
+	}
+	keys := map[string]string{}
+	for _, kv := range resp.Kvs {
+		keys[strings.TrimPrefix(string(kv.Key), prefix)] = string(kv.Value)
+	}
+	return userrules.Decode(keys), nil
+}
+
+// inheritsUsers reports whether the other region has added, changed or removed users, so that the ACL does not say who
+// can log in.
 func (c Cluster) inheritsUsers() bool {
 	r := c.Status.Region
-	return c.Spec.Drill || r != nil && (r.Role == spec.RoleStandby || slices.ContainsFunc(r.Inherited, func(key string) bool {
-		name, isUser := strings.CutPrefix(key, "users/")
-		return isUser && !slices.Contains(r.RemovedUsers, name)
-	}))
+	return r != nil && slices.ContainsFunc(r.Inherited, func(key string) bool { return strings.HasPrefix(key, "users/") })
+}
+
+// allOff reports whether there are users, and none is enabled. An alias is off, and works only through its user.
+func allOff(users userrules.Users) bool {
+	for _, rules := range users {
+		if on, _ := userrules.Login(rules); on {
+			return false
+		}
+	}
+	return len(users) > 0
 }
 
 // reviewUsers checks the users that the nodes have, which may be inherited.
@@ -61,8 +85,12 @@ func (s subject) reviewUsers(c Cluster, users userrules.Users) {
 }
 
 func (s subject) checkLogins(c Cluster) {
-	if c.LockedACL && !c.inheritsUsers() {
-		s.advise(condition.NoLogin, warning, "the cluster's ACL "+c.Spec.ACLName+" has no enabled user, so no client can log in",
-			"Add the application's user with `redoubt acl update "+c.Spec.ACLName+" --add-user NAME`, and check that its access string begins with on.")
+	advice := "Add the application's user with `redoubt acl update " + c.Spec.ACLName + " --add-user NAME`, and check that its access string begins with on."
+	switch r := c.Status.Region; {
+	case c.Spec.Drill, r != nil && r.Role == spec.RoleStandby: // their users are their source's
+	case c.inheritsUsers() && allOff(c.Users):
+		s.advise(condition.NoLogin, warning, "the cluster has no enabled user, neither from its ACL "+c.Spec.ACLName+" nor from the other region, so no client can log in", advice)
+	case !c.inheritsUsers() && c.LockedACL:
+		s.advise(condition.NoLogin, warning, "the cluster's ACL "+c.Spec.ACLName+" has no enabled user, so no client can log in", advice)
 	}
 }

@@ -119,7 +119,7 @@ var pathRows = []Row{
 	{
 		Code:   NoLogin,
 		Area:   AreaNodes,
-		Levels: []Level{{Severity: Warning, When: "A cluster's ACL has no user, or all its users are off. That may be deliberate. A standby, a drill and a cluster with inherited users are not checked."}},
+		Levels: []Level{{Severity: Warning, When: "A cluster has no user, or all its users are off, including those that it inherits from another region. That may be deliberate. A standby and a drill are not checked."}},
 		Impact: "Every login fails with `-WRONGPASS`.",
 		Steps: []string{
 			"Run `redoubt acl show NAME` for the ACL that the message names.",
