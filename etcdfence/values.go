@@ -135,6 +135,8 @@ type NodeInfo struct {
 	SlowReplayFrom uint64 `json:"slow_replay_from,omitempty"`
 	// ObjectStorage is "ok", or "away" while its requests fail; "": it does not share the checks of an idle shard.
 	ObjectStorage string `json:"object_storage,omitempty"`
+	// OutOfFiles: it cannot accept connections, because it has reached its limit of open files or the system's.
+	OutOfFiles bool `json:"out_of_files,omitempty"`
 	// Snapshotting is since when the node has a snapshot of the shard made by itself; zero: it does not.
 	// SnapshotError is why its last try failed, and what to do.
 	Snapshotting  time.Time `json:"snapshotting,omitzero"`

@@ -47,6 +47,7 @@ func (n *Node) reportStatus(q insight.Question) insight.Report {
 		v.Time, v.SegmentAge, v.Lag = time.Now(), n.cfg.SegmentAge, time.Duration(lag)*time.Millisecond
 		v.DataBytes, v.Policy, v.SystemMemory = view.Dataset, view.MaxMemoryPolicy, n.settings.Memory
 		v.Clients, v.MaxClients = int64(n.server.Clients()), n.settings.MaxClients.Load()
+		v.FilesLimitClients = v.MaxClients >= n.settings.ClientFiles
 		v.DroppedWrites, v.SinceDroppedWrite = n.server.DroppedWrites(), n.server.SinceDroppedWrite()
 		if p := n.leading.Load(); p != nil {
 			v.HeadBytes = p.term.HeadBytes()

@@ -88,7 +88,7 @@ func (n *Node) register(ctx context.Context) error {
 			n.letClientsGo() // other nodes take them from one that is registered
 			return ctx.Err()
 		}
-		if now := n.registration(); n.offLog.Load() || now.Dropped != said.Dropped || now.KeptWrites != said.KeptWrites || now.GivesWay != said.GivesWay || now.ObjectStorage != said.ObjectStorage || now.Role != said.Role || now.Repair != said.Repair || now.Upgrade != said.Upgrade || now.Indexing != said.Indexing || now.Applied != said.Applied || now.Snapshotting != said.Snapshotting || now.SnapshotError != said.SnapshotError || now.SlowReplayFrom != said.SlowReplayFrom || now.UnreadUsers != said.UnreadUsers || now.Encryption != said.Encryption || now.LogRetention != said.LogRetention || n.placementChanged(said.Placement, now.Placement) || now.Cluster != said.Cluster || now.SlowScript != said.SlowScript || now.Memory != said.Memory || now.Dialect != said.Dialect || now.WriteStop != said.WriteStop || now.Clock != said.Clock {
+		if now := n.registration(); n.offLog.Load() || now.Dropped != said.Dropped || now.KeptWrites != said.KeptWrites || now.GivesWay != said.GivesWay || now.ObjectStorage != said.ObjectStorage || now.OutOfFiles != said.OutOfFiles || now.Role != said.Role || now.Repair != said.Repair || now.Upgrade != said.Upgrade || now.Indexing != said.Indexing || now.Applied != said.Applied || now.Snapshotting != said.Snapshotting || now.SnapshotError != said.SnapshotError || now.SlowReplayFrom != said.SlowReplayFrom || now.UnreadUsers != said.UnreadUsers || now.Encryption != said.Encryption || now.LogRetention != said.LogRetention || n.placementChanged(said.Placement, now.Placement) || now.Cluster != said.Cluster || now.SlowScript != said.SlowScript || now.Memory != said.Memory || now.Dialect != said.Dialect || now.WriteStop != said.WriteStop || now.Clock != said.Clock {
 			reg.Update(now)
 			said = now
 		}
@@ -151,6 +151,7 @@ func (n *Node) describe() etcdfence.NodeInfo {
 		Indexing:     n.firstBuild.pending(role, n.engine.Search.Building()),
 		Dialect:      describeDialect(&n.engine.Dialect, n.clock.Now()),
 		Clock:        n.timekeeper.Describe(),
+		OutOfFiles:   n.server.OutOfFiles(),
 		KeptWrites:   keeps,
 		GivesWay:     keeps && n.kept.GivingWay(),
 		Checksum:     keyspace.TallyVersion,

@@ -39,6 +39,7 @@ func (s subject) checkCluster(c Cluster) {
 		s.checkCertificates(c)
 		s.checkLogins(c)
 		s.checkPath(c)
+		s.checkOpenFiles(c)
 	}
 	switch {
 	case c.Status.Reason == "" || c.unmirrored():

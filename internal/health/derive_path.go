@@ -159,7 +159,10 @@ func verdicts(primary Node, witnesses []witness) (admits, writes insight.Verdict
 
 func (s subject) checkRefusals(c Cluster, primary Node, witnesses []witness) {
 	admits, writes := verdicts(primary, witnesses)
-	if admits.Outcome == insight.MaxClients && lasts(admits) {
+	full := admits.Outcome == insight.MaxClients && lasts(admits)
+	if v := primary.Answer.Vitals; full && v != nil && v.FilesLimitClients {
+		s.reportClientsCappedByFiles(primary)
+	} else if full {
 		limit := "its maxclients"
 		if v := primary.Answer.Vitals; v != nil {
 			limit += fmt.Sprint(" of ", v.MaxClients)

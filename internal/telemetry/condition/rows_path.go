@@ -26,13 +26,20 @@ const killStuckPrimary = "If the shard has no replica, or the failover fails, ch
 // pathRows are the failures on an application's path to its data.
 var pathRows = []Row{
 	{
-		Code:   ClientsRefused,
-		Area:   AreaLimits,
-		Levels: []Level{{Severity: Critical, When: "A primary has been at `maxclients` for " + Span(RefusalGrace) + "."}},
-		Impact: "New connections fail with `-ERR max number of clients reached`, or during the TLS handshake. Some clients, such as go-redis, report only `EOF` or `broken pipe`. Open connections keep working.",
+		Code: ClientsRefused,
+		Area: AreaLimits,
+		Levels: []Level{
+			{Severity: Critical, When: "A primary has been at `maxclients` for " + Span(RefusalGrace) + ", or has no file descriptor left for new connections."},
+			{Severity: Warning, When: "Another node has no file descriptor left."},
+		},
+		Impact: "New connections fail with `-ERR max number of clients reached`, or during the TLS handshake. Some clients, such as go-redis, report only `EOF` or `broken pipe`. Without file descriptors, they time out. Open connections keep working.",
 		Advice: "Close idle connections, or raise maxclients in the cluster's parameters.",
 		Steps: []string{
 			"Look for an application that leaks connections: `CLIENT LIST` on an open connection shows each client's address and idle time. Restart that application.",
+			"If the node accepts no connections at its limit of open files, run `prlimit --pid PID --nofile=NUMBER` on its machine, with a number above the one in `/proc/PID/limits`. " +
+				"If `journalctl -k` shows that the system's limit is reached, raise `fs.file-max` instead.",
+			"If the message says that the limit of open files allows no more clients, raise `nofile` in the file that `agent-config` names, and `LimitNOFILE` with `systemctl edit redoubt-server`. " +
+				"Restart the service on one server at a time, and then run `redoubt cluster restart {cluster}`.",
 			"If the connections are needed, run `redoubt settings {cluster} --all` for the current `maxclients`.",
 			"Run `redoubt cluster update {cluster} --set maxclients=NUMBER`. No node restarts.",
 		},

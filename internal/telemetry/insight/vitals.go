@@ -20,6 +20,9 @@ type Vitals struct {
 	// StoreErrorFor is how long StoreError has lasted.
 	StoreErrorFor time.Duration `json:"store_error_for_ns,omitempty"`
 
+	// FilesLimitClients is set if the limit of open files allows no higher MaxClients.
+	FilesLimitClients bool `json:"files_limit_clients,omitempty"`
+
 	// Admits and Writes say whether a new client would be admitted, and a write be accepted. An older node omits them.
 	Admits Verdict `json:"admits,omitzero"`
 	Writes Verdict `json:"writes,omitzero"`

@@ -38,6 +38,7 @@ type Server struct {
 	wg             sync.WaitGroup
 
 	screener    *screener
+	shortage    fileShortage
 	sharedLinks atomic.Int64
 
 	onlyFeeds atomic.Bool // see ServeOnlyFeeds
@@ -139,6 +140,7 @@ func (s *Server) accept(ln net.Listener, take func(net.Conn)) {
 			}
 			// Out of file descriptors, most likely: wait for some to be freed.
 			s.log.Warn("accept", "err", err)
+			s.shortage.note(err, time.Now())
 			select {
 			case <-time.After(pause):
 			case <-s.ctx.Done():
