@@ -61,6 +61,8 @@ type Config struct {
 	State *controlstate.Keeper
 	// Preflight runs a check on all machines; nil: new master keys are accepted untried.
 	Preflight func(context.Context, fleet.Preflight) ([]MachineResult, error)
+	// Outage returns the last check of this machine's server if that has found no quorum, or else nil. It may be nil.
+	Outage func(context.Context) *wire.Health
 }
 
 // Access says how clients are known, what is recorded of them, and what protects their data
@@ -105,6 +107,7 @@ type API struct {
 	state    *controlstate.Keeper
 
 	preflight func(context.Context, fleet.Preflight) ([]MachineResult, error)
+	outage    func(context.Context) *wire.Health
 
 	mux    *http.ServeMux
 	table  []route
@@ -112,6 +115,7 @@ type API struct {
 	logins *logins
 	floods floods
 	well   wellness
+	quorum quorumWatch
 }
 
 // New makes an API.
@@ -120,6 +124,7 @@ func New(c Config) *API {
 		data: c.Data, history: c.History, lost: c.Lost, streams: newStreams(cmp.Or(c.Access.ChangesMemory, DefaultChangesMemory)),
 		etcd: c.Etcd, store: c.Store, tokens: c.Tokens, hosts: c.Hosts, reserved: c.Reserved, log: c.Logger, access: c.Access,
 		mux: http.NewServeMux(), slots: make(chan struct{}, maxRequests), logins: newLogins(), state: c.State, preflight: c.Preflight,
+		outage: c.Outage,
 	}
 	if a.log == nil {
 		a.log = slog.New(slog.DiscardHandler)
@@ -224,6 +229,9 @@ func (a *API) authenticate(r *request, needs wire.Role) error {
 	if needs == "" {
 		return nil
 	}
+	if err := a.checkQuorum(r); err != nil {
+		return err
+	}
 	if err := a.checkState(r.Context()); err != nil {
 		return err
 	}
@@ -253,7 +261,7 @@ func (a *API) authenticate(r *request, needs wire.Role) error {
 
 // findToken checks a stored token or an ID token.
 func (a *API) findToken(ctx context.Context, text string) (*wire.Token, error) {
-	if strings.Count(text, ".") == 2 {
+	if isIDToken(text) {
 		return a.access.Identities.Authenticate(ctx, text)
 	}
 	return a.tokens.Authenticate(ctx, text)

@@ -6,7 +6,12 @@ import (
 	"testing"
 	"time"
 
+	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/redoubtdb/redoubt/control/api"
+	"github.com/redoubtdb/redoubt/control/internal/apitest"
 	"github.com/redoubtdb/redoubt/control/store"
+	"github.com/redoubtdb/redoubt/control/token"
 	"github.com/redoubtdb/redoubt/control/wire"
 	"github.com/redoubtdb/redoubt/internal/health"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
@@ -53,4 +58,45 @@ func TestHealthConditions(t *testing.T) {
 	published.Checked = time.Now().Add(-2 * health.MaxAge)
 	must(health.Publish(t.Context(), admin.a.Etcd, published))
 	await(admin, "critical 0 "+clusters+" NoPrimary ReportMissing")
+}
+
+// withoutQuorum answers only the reads that need none.
+type withoutQuorum struct{ clientv3.KV }
+
+func (kv withoutQuorum) Get(ctx context.Context, key string, options ...clientv3.OpOption) (*clientv3.GetResponse, error) {
+	if clientv3.OpGet(key, options...).IsSerializable() {
+		return kv.KV.Get(ctx, key, options...)
+	}
+	<-ctx.Done()
+	return nil, ctx.Err()
+}
+
+func TestOutageNamesMachinesOnlyToTokensForAllClusters(t *testing.T) {
+	t.Parallel()
+	a := apitest.Start(t)
+	tokens := token.Open(a.Etcd)
+	create := func(scope wire.Scope) *wire.CreatedToken {
+		made, err := tokens.Create(t.Context(), "the test", wire.NewToken{Role: wire.Read, Clusters: scope})
+		if err != nil {
+			t.Fatal(err)
+		}
+		return made
+	}
+	scoped, revoked := create(wire.Scope{"shop"}), create(nil)
+	if err := tokens.Revoke(t.Context(), revoked.ID); err != nil {
+		t.Fatal(err)
+	}
+	found := health.WithoutQuorum(time.Now(), time.Now())
+	found.Machines = []wire.MachineHealth{{Name: "a"}}
+	a.Etcd.KV = withoutQuorum{a.Etcd.KV}
+	a.Handler = api.New(api.Config{Etcd: a.Etcd, Store: a.Store, Tokens: tokens, Outage: func(context.Context) *wire.Health { return &found }})
+
+	for text, machines := range map[string]int{a.Tokens[wire.Read]: 1, string(scoped.Secret): 0, string(revoked.Secret): 0, "": 0} {
+		for path, header := range map[string]map[string]string{"/v1/health": nil, "/v1/clusters": {wire.FailFastHeader: "true"}} {
+			p := problem(t, a, apitest.Request{Method: "GET", Path: path, Token: text, Header: header})
+			if p.Type != wire.ProblemUnavailable || p.Health == nil || !health.LacksQuorum(*p.Health) || len(p.Health.Machines) != machines {
+				t.Errorf("%s with the token %q: %+v, %+v", path, token.IDOf(text), p, p.Health)
+			}
+		}
+	}
 }

@@ -972,6 +972,11 @@ components:
         | `/problems/busy` | 503 | Nothing was changed; retry |
         | `/problems/halted` | 503 | etcd was lost or restored from a backup; run `redoubt recover --all` |
         | `/problems/unavailable` | 503 | etcd did not respond in time. The change may or may not have been applied |
+
+        While etcd has no quorum, a request waits up to 15 seconds for one. `GET /v1/health`, and any other `GET` with the header
+        `Redoubt-Fail-Fast: true`, gets `/problems/unavailable` within 5 seconds, with the condition `NoQuorum` in `health`.
+        On a server, `health` also has the machines and their conditions, if the token has no scope and was valid when that
+        server lost the quorum.
       content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
   schemas:
     Health:
@@ -1891,6 +1896,7 @@ components:
         version: {type: integer, description: "For `/problems/version`: the resource's current version"}
         operation: {type: string, description: "For `/problems/deleting`: the operation to wait for"}
         resume: {type: string, description: "For `/problems/busy`: the position at which a change stream would have begun. Pass it as `from` in the next attempt, to miss no change"}
+        health: {$ref: "#/components/schemas/HealthReport", description: "For `/problems/unavailable`: what is wrong, if etcd has no quorum"}
     FieldProblem:
       type: object
       properties:

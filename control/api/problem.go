@@ -25,6 +25,7 @@ type refusal struct {
 	detail      string
 	retryAfter  int // seconds; 0: not said
 	resume      string
+	health      *wire.Health
 }
 
 func (e *refusal) Error() string { return e.detail }
@@ -78,7 +79,7 @@ func problemOf(err error) (p wire.Problem, retryAfter int, known bool) {
 	case errors.As(err, &refused):
 		set(refused.status, refused.kind, refused.title)
 		retryAfter = refused.retryAfter
-		p.Resume = refused.resume
+		p.Resume, p.Health = refused.resume, refused.health
 	case errors.As(err, &problems):
 		set(http.StatusUnprocessableEntity, wire.ProblemInvalid, "Invalid fields")
 		p.Errors = problems

@@ -24,6 +24,7 @@ import (
 	"net/url"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/redoubtdb/redoubt/control/spec"
@@ -58,6 +59,11 @@ type Config struct {
 	Retrying func(error)
 	// Direct ignores HTTPS_PROXY. It has no effect with a Transport.
 	Direct bool
+	// FailFast is for a user who waits for an answer. Until a request has succeeded, a read fails within seconds if
+	// etcd has no quorum, and is not repeated. Its Error then has Health.
+	FailFast bool
+	// GiveUp is asked before such a read is repeated. An error ends the request with that error. It may be nil.
+	GiveUp func(context.Context) error
 }
 
 // Client speaks to one control plane. It is safe for concurrent use.
@@ -77,6 +83,8 @@ type Client struct {
 	pause func(ctx context.Context, d time.Duration) error
 
 	retrying func(error)
+	failFast atomic.Bool // see Config
+	giveUp   func(context.Context) error
 }
 
 // New makes a client; nothing is asked yet.
@@ -96,6 +104,8 @@ func New(c Config) (*Client, error) {
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 		Transport:     c.Transport,
 	}}
+	cl.failFast.Store(c.FailFast)
+	cl.giveUp = c.GiveUp
 	if c.Transport == nil {
 		if cl.http.Transport, err = transport(c.CA, c.Direct); err != nil {
 			return nil, err
@@ -173,6 +183,11 @@ func (c *Client) retry(ctx context.Context, k call, send func(body []byte) error
 		if err == nil || !again || try == maxTries || ctx.Err() != nil {
 			return err
 		}
+		if c.failsFast(&k) && c.giveUp != nil {
+			if cause := c.giveUp(ctx); cause != nil {
+				return cause
+			}
+		}
 		if c.retrying != nil {
 			c.retrying(err)
 		}
@@ -184,6 +199,8 @@ func (c *Client) retry(ctx context.Context, k call, send func(body []byte) error
 	}
 }
 
+func (c *Client) failsFast(k *call) bool { return k.method == http.MethodGet && c.failFast.Load() }
+
 // mayRetry judges an error: whether the request may be sent again, and after what time
 // the server asks for that.
 func (c *Client) mayRetry(k *call, err error) (after time.Duration, again bool) {
@@ -193,6 +210,9 @@ func (c *Client) mayRetry(k *call, err error) (after time.Duration, again bool) 
 		case wire.ProblemBusy, wire.ProblemTooMany:
 			return answered.RetryAfter, true
 		case wire.ProblemUnavailable:
+			if answered.Health != nil && c.failsFast(k) {
+				return 0, false
+			}
 			return answered.RetryAfter, k.repeatable()
 		}
 		return 0, false
@@ -260,6 +280,9 @@ func (c *Client) send(ctx context.Context, k call, body []byte) (io.ReadCloser, 
 	if c.both {
 		req.Header.Set(wire.BothRegionsHeader, "true")
 	}
+	if c.failsFast(&k) {
+		req.Header.Set(wire.FailFastHeader, "true")
+	}
 	if c.agent != "" {
 		req.Header.Set("User-Agent", c.agent)
 	}
@@ -277,6 +300,7 @@ func (c *Client) send(ctx context.Context, k call, body []byte) (io.ReadCloser, 
 		return nil, err
 	}
 	if resp.StatusCode >= 200 && resp.StatusCode <= 299 {
+		c.failFast.Store(false) // what follows may be a wait, which outlasts an outage
 		if message := resp.Header.Get(wire.WarningHeader); message != "" && c.warn != nil {
 			c.warn(ctx, message)
 		}

@@ -303,3 +303,44 @@ func TestWaitThatEndsDuringARequestKeepsTheProgress(t *testing.T) {
 		t.Errorf("got %v", err)
 	}
 }
+
+func TestFailFastEndsWithTheFirstSuccess(t *testing.T) {
+	a := apitest.Start(t)
+	var asked bool // to fail fast, by the last request that failed
+	f := &flaky{next: a.HTTP.Transport, fail: func(r *http.Request) (*http.Response, error) {
+		asked = r.Header.Get(wire.FailFastHeader) == "true"
+		problem := fmt.Sprintf(`{"type":%q,"status":503,"health":{"state":"critical"}}`, wire.ProblemUnavailable)
+		return &http.Response{StatusCode: 503, Header: http.Header{"Content-Type": {"application/problem+json"}}, Body: body(problem)}, nil
+	}}
+	c, err := client.New(client.Config{URL: a.URL, Token: wire.Secret(a.Tokens[wire.Read]), Transport: f, FailFast: true})
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	f.times.Store(1)
+	_, err = c.Hosts(t.Context())
+	if e, ok := errors.AsType[*client.Error](err); !ok || e.Health == nil || !asked {
+		t.Fatalf("the first request: %v, asked to fail fast: %t", err, asked)
+	}
+	if _, err := c.Hosts(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+
+	f.times.Store(1)
+	if _, err := c.Hosts(t.Context()); err != nil || asked {
+		t.Errorf("a later request: %v, asked to fail fast: %t", err, asked)
+	}
+}
+
+func TestFailFastGivesUpOnAControlPlaneThatIsDown(t *testing.T) {
+	f := &flaky{fail: func(*http.Request) (*http.Response, error) { return nil, errors.New("connection refused") }}
+	f.times.Store(100)
+	cause := errors.New("no quorum")
+	c, err := client.New(client.Config{URL: "https://127.0.0.1", Token: "rdt_x", Transport: f, FailFast: true, GiveUp: func(context.Context) error { return cause }})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if _, err := c.Hosts(t.Context()); !errors.Is(err, cause) || f.seen.Load() != 1 {
+		t.Errorf("after %d tries: %v", f.seen.Load(), err)
+	}
+}

@@ -29,6 +29,7 @@ import (
 	"github.com/redoubtdb/redoubt/control/spec"
 	"github.com/redoubtdb/redoubt/control/store"
 	"github.com/redoubtdb/redoubt/control/token"
+	"github.com/redoubtdb/redoubt/control/wire"
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/base/wallclock"
 	"github.com/redoubtdb/redoubt/internal/control/controlstate"
@@ -69,6 +70,8 @@ type Config struct {
 	Fitness func() Fitness
 	// Unreachable returns the evidence that clients could not connect to a node, or "". Nil: successors are not checked.
 	Unreachable func(context.Context, etcdfence.NodeInfo) string
+	// Outage is that of api.Config.
+	Outage func(context.Context) *wire.Health
 }
 
 // Plane is one control plane.
@@ -111,6 +114,7 @@ func (p *Plane) API() *api.API {
 		Data: reader, History: reader, Lost: reader, Restores: reader,
 		Etcd: p.cfg.Etcd, Store: p.store, Tokens: token.OpenAt(p.cfg.Etcd, p.cfg.Clock.Agreed), Hosts: hosts{p.fleet}, Reserved: p.cfg.Reserved, Logger: p.cfg.Logger,
 		Access: p.cfg.Access, Objects: p.cfg.Backup.Store, Keys: p.cfg.Keys, State: p.cfg.State, Preflight: p.preflightEverywhere,
+		Outage: p.cfg.Outage,
 	})
 }
 

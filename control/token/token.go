@@ -21,6 +21,7 @@ import (
 	"time"
 	"unicode/utf8"
 
+	"go.etcd.io/etcd/api/v3/mvccpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/redoubtdb/redoubt/control/spec"
@@ -181,32 +182,51 @@ var (
 // etcd each time, so that a token that is revoked has no effect from then on. It counts as a use
 // of a sliding token.
 func (s *Store) Authenticate(ctx context.Context, text string) (*wire.Token, error) {
+	r, stored, err := s.find(ctx, text)
+	if err != nil {
+		return nil, err
+	}
+	s.renew(ctx, r, stored)
+	return &r.Token, nil
+}
+
+// LastKnown finds a token in the copy of one etcd member, which needs no quorum. The token may have been revoked since
+// that member was cut off, so the result must not authorize a request.
+func (s *Store) LastKnown(ctx context.Context, text string) (*wire.Token, error) {
+	r, _, err := s.find(ctx, text, clientv3.WithSerializable())
+	if err != nil {
+		return nil, err
+	}
+	return &r.Token, nil
+}
+
+// find returns the record of a valid token, and its key in etcd.
+func (s *Store) find(ctx context.Context, text string, options ...clientv3.OpOption) (*record, *mvccpb.KeyValue, error) {
 	m := textForm.FindStringSubmatch(text)
 	if m == nil {
-		return nil, ErrInvalid
+		return nil, nil, ErrInvalid
 	}
-	resp, err := s.etcd.Get(ctx, prefix+m[1])
+	resp, err := s.etcd.Get(ctx, prefix+m[1], options...)
 	if err != nil {
-		return nil, fmt.Errorf("read a token: %w", err)
+		return nil, nil, fmt.Errorf("read a token: %w", err)
 	}
 	var r record
 	if len(resp.Kvs) > 0 {
 		if err := json.Unmarshal(resp.Kvs[0].Value, &r); err != nil {
-			return nil, fmt.Errorf("read token %s: %w", m[1], err)
+			return nil, nil, fmt.Errorf("read token %s: %w", m[1], err)
 		}
 	}
 	if subtle.ConstantTimeCompare([]byte(hashOf(m[2])), []byte(cmp.Or(r.ScopedHash, r.Hash))) != 1 {
-		return nil, ErrInvalid
+		return nil, nil, ErrInvalid
 	}
 	if s.expired(&r.Token) {
 		when := r.Expires.Format(time.RFC3339)
 		if r.Sliding {
 			when += fmt.Sprintf(", after %d days without use", wire.TokenLifetime/(24*time.Hour))
 		}
-		return nil, &InvalidError{fmt.Sprintf("token %s expired at %s: create another with `redoubt token create`", r.ID, when)}
+		return nil, nil, &InvalidError{fmt.Sprintf("token %s expired at %s: create another with `redoubt token create`", r.ID, when)}
 	}
-	s.renew(ctx, &r, resp.Kvs[0])
-	return &r.Token, nil
+	return &r, resp.Kvs[0], nil
 }
 
 func (s *Store) expired(t *wire.Token) bool { return !t.Expires.IsZero() && !s.now().Before(t.Expires) }

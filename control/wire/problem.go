@@ -23,6 +23,8 @@ type Problem struct {
 	Operation string `json:"operation,omitempty"`
 	// Resume is where a change stream would have begun, of ProblemBusy. A retry from there misses nothing.
 	Resume string `json:"resume,omitempty"`
+	// Health says what is wrong, of a ProblemUnavailable that is due to the loss of etcd's quorum.
+	Health *Health `json:"health,omitempty"`
 }
 
 // Types of problems.
@@ -52,6 +54,9 @@ const (
 	ProblemHalted          = "/problems/halted"           // 503: nothing was done, and etcd needs a recovery
 	ProblemUnavailable     = "/problems/unavailable"      // 503: whether it was done is not known
 )
+
+// FailFastHeader asks that a GET request fails within seconds if etcd has no quorum, instead of waiting for one.
+const FailFastHeader = "Redoubt-Fail-Fast"
 
 // WarningHeader has a message for the user about a request that succeeded.
 const WarningHeader = "Redoubt-Warning"

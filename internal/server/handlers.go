@@ -27,6 +27,7 @@ func (s *supervisor) listen() (stop func(), err error) {
 	})
 	s.meter.Handle(server, s.dir, s.mover.DescribeMoves)
 	s.mover.Handle(server)
+	s.monitor.Handle(server)
 	peer.OldDisks.Handle(server, func(ctx context.Context, _ peer.None) ([]rescue.Disk, error) { return member.ReadOldDisks(ctx, s.dir) })
 	peer.Preflight.Handle(server, s.preflight.Answer)
 	peer.Restart.Handle(server, func(ctx context.Context, _ peer.None) (peer.None, error) {

@@ -24,7 +24,7 @@ type Servers interface {
 func ExamineInstallation(ctx context.Context, t Target, facts health.Facts, clusters []admin.Cluster, o Options) (Report, error) {
 	e := newExamination(t, o)
 	e.step("checking etcd")
-	etcd := e.lookAtMainEtcd(ctx)
+	etcd := e.lookAtServersEtcd(ctx, facts.Installation)
 	if e.examineStore(ctx); etcd.Err != nil {
 		clusters = nil
 	}
@@ -42,6 +42,18 @@ func ExamineInstallation(ctx context.Context, t Target, facts health.Facts, clus
 		}
 	}
 	return e.finish(ctx, facts, etcd)
+}
+
+// lookAtServersEtcd does not wait long for a quorum that the check of the servers has just missed.
+func (e *examination) lookAtServersEtcd(ctx context.Context, in *health.Installation) health.Etcd {
+	if in != nil && !in.Quorum {
+		short, cancel := context.WithTimeoutCause(ctx, downTimeout, fmt.Errorf("no answer within %v", downTimeout))
+		defer cancel()
+		if etcd := e.lookAtMainEtcd(short); etcd.Err != nil {
+			return etcd
+		}
+	}
+	return e.lookAtMainEtcd(ctx)
 }
 
 // lookAtRules finds lifecycle rules that cover only one cluster.

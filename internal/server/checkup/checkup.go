@@ -64,7 +64,8 @@ func (c *Checkup) Release() {
 	c.observers = nil
 }
 
-// survey asks a second time before it reports that etcd or a machine is silent. One failure may be an election.
+// survey asks a second time before it reports that etcd or a machine is silent. One failure may be an election,
+// unless the servers confirm it.
 func (c *Checkup) survey(ctx context.Context, saved roster.View) (s roster.Survey, quorum bool) {
 	s = roster.Survey{View: saved, Statuses: map[string]roster.Status{}}
 	for range 2 {
@@ -75,8 +76,21 @@ func (c *Checkup) survey(ctx context.Context, saved roster.View) (s roster.Surve
 		}
 		more, _ := c.Peers.Survey(ctx, roster.View{Machines: slices.DeleteFunc(slices.Clone(s.Machines), s.Up)})
 		maps.Copy(s.Statuses, more.Statuses)
+		if !quorum && confirmsNoQuorum(s) {
+			break
+		}
 	}
 	return s, quorum
+}
+
+// confirmsNoQuorum reports whether servers have answered, and none of them reaches a quorum either.
+func confirmsNoQuorum(s roster.Survey) bool {
+	for _, status := range s.Statuses {
+		if status.Quorum {
+			return false
+		}
+	}
+	return len(s.Statuses) > 0
 }
 
 // DescribeMachines adds the vitals of the machines that have answered a survey.

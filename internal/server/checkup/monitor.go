@@ -3,6 +3,7 @@ package checkup
 import (
 	"context"
 	"log/slog"
+	"sync/atomic"
 	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
@@ -33,11 +34,13 @@ type Monitor struct {
 	Checked     func() *etcdstate.LastCheck
 	Report      func(wire.Health)
 	Log         *slog.Logger
+
+	latest atomic.Pointer[wire.Health] // the last that was reported
 }
 
 // Run reports the installation's health, until ctx ends. etcd's leader checks and publishes it. Another server does
 // so only if it finds no recent result, as in a minority or under an older leader.
-func (m Monitor) Run(ctx context.Context) {
+func (m *Monitor) Run(ctx context.Context) {
 	serving := func() bool { return m.Status().Serving != 0 }
 	c := Checkup{Etcd: m.Etcd, Peers: m.Peers, observerTTL: time.Minute}
 	defer c.Release()
@@ -54,12 +57,13 @@ func (m Monitor) Run(ctx context.Context) {
 			h = m.checkHealth(ctx, &c, last)
 		}
 		if last = h; ctx.Err() == nil {
+			m.latest.Store(&h)
 			m.Report(h)
 		}
 	}
 }
 
-func (m Monitor) checkHealth(ctx context.Context, c *Checkup, last wire.Health) wire.Health {
+func (m *Monitor) checkHealth(ctx context.Context, c *Checkup, last wire.Health) wire.Health {
 	facts := c.Facts(ctx, m.State(), "")
 	facts.Installation.BucketClock = m.BucketClock.Offset()
 	if facts.Previous == nil {

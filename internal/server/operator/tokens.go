@@ -14,8 +14,15 @@ import (
 	"github.com/redoubtdb/redoubt/internal/server/roster"
 )
 
-// Tokens lists the join tokens that are valid.
-func (in *Installation) Tokens(ctx context.Context) (all []roster.TokenInfo, err error) {
+// Tokens lists the join tokens that are valid. It does not wait for a quorum.
+func (in *Installation) Tokens(ctx context.Context) ([]roster.TokenInfo, error) {
+	if _, quorum := in.view(ctx); !quorum {
+		return nil, refuseNoQuorum
+	}
+	return in.awaitTokens(ctx)
+}
+
+func (in *Installation) awaitTokens(ctx context.Context) (all []roster.TokenInfo, err error) {
 	err = in.write(ctx, func(ctx context.Context) (err error) {
 		all, err = roster.Tokens(ctx, in.etcd)
 		return err
@@ -25,7 +32,7 @@ func (in *Installation) Tokens(ctx context.Context) (all []roster.TokenInfo, err
 
 // RevokeTokens revokes the join token with an ID, or all for "", and returns their number.
 func (in *Installation) RevokeTokens(ctx context.Context, id string) (revoked int, _ error) {
-	all, err := in.Tokens(ctx)
+	all, err := in.awaitTokens(ctx)
 	for _, t := range all {
 		if cmp.Or(id, t.ID) != t.ID {
 			continue

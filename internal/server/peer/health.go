@@ -3,6 +3,7 @@ package peer
 import (
 	"time"
 
+	"github.com/redoubtdb/redoubt/control/wire"
 	"github.com/redoubtdb/redoubt/internal/health"
 	"github.com/redoubtdb/redoubt/internal/server/rolemove"
 )
@@ -12,6 +13,7 @@ const (
 	Vitals      Route[None, *health.Vitals]  = "/v1/vitals" // nil before the first measurement
 	EtcdMetrics Route[None, Metrics]         = "/v1/etcd-metrics"
 	Fitness     Route[None, rolemove.Report] = "/v1/fitness"
+	Outage      Route[None, *wire.Health]    = "/v1/outage" // nil unless the server's last check has found no quorum
 )
 
 // The routes with which machines find an unfit primary.

@@ -1,4 +1,4 @@
-// The console of three servers, while a voter stops and returns.
+// The console of three servers, while voters stop and return.
 const assert = require('node:assert/strict');
 const fs = require('node:fs');
 const { api, endpoints, run } = require('./dev');
@@ -6,7 +6,7 @@ const { complaints, look, named, press, see, visit } = require('./page');
 
 let page;
 
-const signal = name => process.env.VOTER_PIDS.split(' ').forEach(pid => process.kill(Number(pid), name));
+const signal = (name, machine = 'c') => process.env['PIDS_' + machine].split(' ').forEach(pid => process.kill(Number(pid), name));
 const openMachines = () => page.getByRole('link', { name: 'Machines' }).click();
 
 // The age stands apart from the text, and the link opens the condition's own runbook.
@@ -16,6 +16,20 @@ async function checkCondition(condition) {
   const [runbook] = await Promise.all([page.waitForEvent('popup'), condition.getByRole('link', { name: 'Runbook' }).click()]);
   assert.match(await runbook.innerText(':target li:first-child'), /On SERVER, run systemctl start redoubt-server/);
   await runbook.close();
+}
+
+// Every view says what is wrong, and so does a page that is opened during the outage.
+async function loseQuorum() {
+  signal('SIGSTOP', 'b');
+  await see(named('Outage'), /NoQuorum.*reaches no quorum of etcd/);
+  await see('main', 'voter c does not answer');
+  await see(named('Outage'), /MachineDown voter b does not answer/);
+  await openMachines();
+  await see(named('Machine b'), 'Statusdown');
+  assert.doesNotMatch(await page.innerText('main'), /No problems|server remove/);
+  await look('no-quorum');
+  await page.reload();
+  await see(named('Outage'), /NoQuorum.*voter b does not answer/);
 }
 
 const steps = {
@@ -50,12 +64,14 @@ const steps = {
       await see(named('Installation'), 'voter c does not answer');
       await see('.cluster', /shop.*Commands\/s/);
       assert.doesNotMatch(await page.innerText('main'), /No problems/);
+      await loseQuorum();
     } finally {
       signal('SIGCONT');
+      signal('SIGCONT', 'b');
     }
   },
 
-  async 'it returns'() {
+  async 'they return'() {
     await openMachines();
     await see(named('Machine c'), 'Statusready');
     await page.getByText('voter c does not answer').waitFor({ state: 'detached' });

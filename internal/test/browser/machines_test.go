@@ -24,14 +24,17 @@ func TestConsoleShowsMachines(t *testing.T) {
 	b.Start(join...)
 	c.Start(join...)
 	a.AwaitServers("Redundant", "c voter ready")
-	etcd, err := os.ReadFile(c.Dir.Path(home.Run, "etcd.pid"))
-	if err != nil {
-		t.Fatal(err)
+	pids := func(m *cluster.Machine) string {
+		etcd, err := os.ReadFile(m.Dir.Path(home.Run, "etcd.pid"))
+		if err != nil {
+			t.Fatal(err)
+		}
+		return fmt.Sprintf("%d %s", m.PID(), etcd)
 	}
 	dir := t.TempDir() // scripts find the API as that of a dev
 	endpoints := fmt.Appendf(nil, `{"api": {"url": %q, "token_file": %q}}`, a.State().APIURL(), a.Dir.Path(home.Token))
 	if err := os.WriteFile(filepath.Join(dir, "redoubt.json"), endpoints, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	runScript(t, "machines.js", dir, a.Dir.Path(home.CA), chromium, fmt.Sprintf("VOTER_PIDS=%d %s", c.PID(), etcd))
+	runScript(t, "machines.js", dir, a.Dir.Path(home.CA), chromium, "PIDS_b="+pids(b), "PIDS_c="+pids(c))
 }

@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -32,14 +33,28 @@ func Run(t testenv.TB, c testenv.Command) (out string, code int) {
 	return out, code
 }
 
-// Expect runs a command that must exit with the given code, and returns its output.
+// Expect runs a command that must exit with the given code, and returns its output. A reading command does not wait
+// for etcd's quorum, so one that must succeed is repeated while there is none.
 func Expect(t testenv.TB, want int, c testenv.Command) string {
 	t.Helper()
 	out, code := Run(t, c)
+	if want == 0 && lacksQuorum(out, code) {
+		testenv.Eventually(t, Patience, "etcd's quorum", func(context.Context) error {
+			out, code = Run(t, c)
+			if lacksQuorum(out, code) {
+				return errors.New(out)
+			}
+			return nil
+		})
+	}
 	if code != want {
 		t.Fatalf("%s %q: exit code %d, want %d\n%s", c.Name, c.Args, code, want, out)
 	}
 	return out
+}
+
+func lacksQuorum(out string, code int) bool {
+	return code == 1 && strings.Contains(out, "\nNoQuorum: ")
 }
 
 // awaitLog waits until a process prints text after the given offset of its log.

@@ -47,6 +47,7 @@ func TestDrillNoQuorumAndEtcdMembersDiffer(t *testing.T) {
 
 		d := runbooks.Await(t, a.Command, condition.NoQuorum)
 		contains(t, d.Run("redoubt status"), "voter b does not answer", "voter c does not answer")
+		a.explainsLostQuorum("b", "c") // its control plane has not started
 		d.Do("`systemctl start redoubt-server`", func() { b.Start(); c.Start() })
 		d.Finish()
 		a.AwaitReady()

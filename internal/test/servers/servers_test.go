@@ -193,6 +193,7 @@ func TestUpgradeAndRecovery(t *testing.T) {
 	a.Kill()
 	b.Kill()
 	c.AwaitServers("No quorum", "c voter waiting")
+	c.explainsLostQuorum("a", "b")
 	contains(t, c.Run(1, "recover", "--all", "--yes"), "add --force", "writes that only they hold will be lost")
 	c.Run(0, "recover", "--all", "--yes", "--force")
 	a.Start()

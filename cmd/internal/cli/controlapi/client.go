@@ -14,6 +14,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/connect"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/flags"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/output"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/usage"
@@ -26,6 +27,10 @@ import (
 )
 
 const defaultAPI = "https://127.0.0.1:8443"
+
+// readingCommands are the last words of the commands that change nothing. They report a lost quorum within seconds,
+// while the others wait for its return.
+var readingCommands = []string{"ls", "show", "status", "settings", "connection", "history", "changes", "wait"}
 
 // Help ends the help of every command that uses the API.
 const Help = `The command connects to the control plane at --api and authenticates with a token. You
@@ -90,7 +95,14 @@ func (a *Options) Open(cmd *cobra.Command) (*apiclient.Client, error) {
 			retrying = func(err error) { notice(fmt.Errorf("%w (`redoubt status` checks the installation)", err)) }
 		}
 	}
-	c, err := apiclient.New(apiclient.Config{URL: a.api, Token: wire.Secret(a.Token), TokenSource: source, CA: ca, Direct: a.OnServer(), UserAgent: "redoubt/" + node.Version(), Warn: warn, Retrying: retrying})
+	config := apiclient.Config{
+		URL: a.api, Token: wire.Secret(a.Token), TokenSource: source, CA: ca, Direct: a.OnServer(), UserAgent: "redoubt/" + node.Version(),
+		Warn: warn, Retrying: retrying, FailFast: slices.Contains(readingCommands, cmd.Name()),
+	}
+	if a.OnServer() {
+		config.GiveUp = connect.ServerOutage // a server starts no control plane without a quorum
+	}
+	c, err := apiclient.New(config)
 	if err != nil {
 		return nil, usage.Errorf(cmd, "--api: %w", err)
 	}
@@ -212,6 +224,8 @@ func Explain(err error) error {
 		return fmt.Errorf("%w.\nAnother client changed the resource at the same time: check its current state and try again", err)
 	case errors.As(err, &answered) && answered.Type == wire.ProblemInternal:
 		return fmt.Errorf("%w (%s)", err, answered.Instance)
+	case errors.As(err, &answered) && answered.Health != nil:
+		return fmt.Errorf("%w%s", err, connect.DescribeOutage(*answered.Health))
 	case errors.As(err, &answered) && answered.Type == wire.ProblemUnavailable:
 		return fmt.Errorf("%w.\nFor the cause, run `redoubt status` on a server. It works without etcd", err)
 	case errors.As(err, new(x509.UnknownAuthorityError)):

@@ -27,12 +27,14 @@ import (
 	"github.com/redoubtdb/redoubt/control/backup"
 	"github.com/redoubtdb/redoubt/control/plane"
 	"github.com/redoubtdb/redoubt/control/reconcile"
+	"github.com/redoubtdb/redoubt/control/wire"
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/base/bytesize"
 	"github.com/redoubtdb/redoubt/internal/base/floating"
 	"github.com/redoubtdb/redoubt/internal/base/wallclock"
 	"github.com/redoubtdb/redoubt/internal/crypto/tlsfiles"
 	"github.com/redoubtdb/redoubt/internal/jobs/reshard"
+	"github.com/redoubtdb/redoubt/internal/server/checkup"
 	"github.com/redoubtdb/redoubt/internal/server/clockvote"
 	"github.com/redoubtdb/redoubt/internal/server/home"
 	"github.com/redoubtdb/redoubt/internal/server/mover"
@@ -68,6 +70,7 @@ type options struct {
 	clock               *wallclock.Clock                                 // nil without serverDir
 	fitness             func() plane.Fitness                             // likewise
 	unreachable         func(context.Context, etcdfence.NodeInfo) string // likewise
+	outage              func(context.Context) *wire.Health               // likewise
 }
 
 const controlLong = `Runs a control plane until it is stopped. It serves the HTTP API that "redoubt cluster",
@@ -227,6 +230,7 @@ func runControl(cmd *cobra.Command, o *options) (err error) {
 		}
 		defer stopAsking()
 		o.unreachable = mover.Unreachable(home.Dir(o.serverDir))
+		o.outage = func(ctx context.Context) *wire.Health { return checkup.Outage(ctx, home.Dir(o.serverDir)) }
 		o.fitness = func() plane.Fitness {
 			r := report()
 			return plane.Fitness{Problem: r.Withdrawn, MovesOff: r.MovesOff}
@@ -289,6 +293,7 @@ func (o *options) open(ctx context.Context, cli *clientv3.Client, log *slog.Logg
 		Keys:   o.trust.wrap.Keys, CAOverlap: o.trust.overlap, EtcdIssuer: o.trust.issuer(), EtcdAuth: o.trust.etcdAuth,
 		Backup: backup.Config{Program: own, Args: o.childFlags(), TempDir: o.tempDir, Store: o.store(log)},
 		State:  o.state.keeper, Clock: o.clock, Fitness: o.fitness, Unreachable: o.unreachable,
+		Outage: o.outage,
 	})
 }
 

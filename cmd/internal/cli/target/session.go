@@ -7,6 +7,7 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
@@ -51,17 +52,20 @@ func (t *Target) open(ctx context.Context) (*Session, error) {
 	if t.NoEtcd || t.EtcdOptional && len(t.Conn.Etcd) == 0 {
 		return s, nil
 	}
+	dialed := time.Now()
 	if s.Etcd, err = t.Conn.DialEtcd(ctx); err != nil {
 		return nil, err
+	}
+	// No member has completed a handshake. If the server knows why, there is no need to wait again.
+	if t.OnServer && time.Since(dialed) >= connect.ReachTimeout {
+		if outage := connect.ServerOutage(ctx); outage != nil {
+			return nil, errors.Join(outage, s.Close())
+		}
 	}
 	rctx, cancel := context.WithTimeoutCause(ctx, connect.ReachTimeout, fmt.Errorf("no answer within %v", connect.ReachTimeout))
 	defer cancel()
 	if _, err := s.On(0).Fence().State(rctx); err != nil {
-		hint := t.Conn.PlaintextHint(ctx)
-		if hint == "" && (t.ReportsEtcdOutage || t.OnServer) && t.DevPID == 0 {
-			hint = ".\nIf etcd has lost its data, leave the nodes running and run `redoubt recover --all`"
-		}
-		return nil, errors.Join(fmt.Errorf("etcd at %s: %w%s", strings.Join(t.Conn.EtcdURLs(), ", "), err, hint), s.Close())
+		return nil, errors.Join(t.explainSilentEtcd(ctx, err), s.Close())
 	}
 	if t.Shard != 0 && !t.ReportsEtcdOutage {
 		if _, err := s.Fence().State(rctx); err != nil {
@@ -72,6 +76,25 @@ func (t *Target) open(ctx context.Context) (*Session, error) {
 		s.Keys = keyring.New(s.MasterOf(ctx, t.Conn.Cluster), s.Store, t.Conn.Cluster)
 	}
 	return s, nil
+}
+
+// explainSilentEtcd adds the cause, or else advice, to the error of the first request to etcd.
+func (t *Target) explainSilentEtcd(ctx context.Context, err error) error {
+	const ifLost = "If etcd has lost its data, leave the nodes running and run `redoubt recover --all`"
+	if t.OnServer {
+		if outage := connect.ServerOutage(ctx); outage != nil {
+			return outage
+		}
+	}
+	hint := t.Conn.PlaintextHint(ctx)
+	switch {
+	case hint != "" || t.DevPID != 0:
+	case t.OnServer:
+		hint = ".\nThis server may reach no quorum of etcd. `redoubt status` without --cluster shows why.\n" + ifLost
+	case t.ReportsEtcdOutage:
+		hint = ".\n" + ifLost
+	}
+	return fmt.Errorf("etcd at %s: %w%s", strings.Join(t.Conn.EtcdURLs(), ", "), err, hint)
 }
 
 // History opens the cluster's logs and snapshots for reading.

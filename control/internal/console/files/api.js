@@ -11,12 +11,13 @@ let skew = 0;
 // now is the control plane's time: the browser's clock may be wrong.
 export const now = () => Date.now() + skew;
 
-const errorOf = problem => Object.assign(new Error(`${problem.title}: ${problem.detail}`), { status: problem.status });
+// An error has health if etcd has no quorum.
+const errorOf = problem => Object.assign(new Error(`${problem.title}: ${problem.detail}`), { status: problem.status, health: problem.health });
 
 async function request(path, signal) {
   let answer;
   try {
-    answer = await fetch('../v1/' + path, { headers: { Authorization: 'Bearer ' + token.get() }, signal });
+    answer = await fetch('../v1/' + path, { headers: { Authorization: 'Bearer ' + token.get(), 'Redoubt-Fail-Fast': 'true' }, signal });
   } catch {
     throw new Error('The control plane is not responding');
   }

@@ -3,7 +3,7 @@
 import { Activity } from './activity.js';
 import { getAll } from './api.js';
 import { sparkline, timesOf } from './chart.js';
-import { conditionNotice, conditionsOf, describe, loadReport, report } from './conditions.js';
+import { conditionNotice, conditionsOf, describe, loadReport, outage, report } from './conditions.js';
 import { h, redraw } from './dom.js';
 import { Figures, health, isPrimary, isSharded, nodesOf, sum, troubles } from './figures.js';
 import { bytes, count, plural, seconds } from './format.js';
@@ -55,7 +55,7 @@ export class Clusters {
     return [
       h('div.row', h('h1', 'Clusters'), h('input', { type: 'search', placeholder: 'Filter by name', 'aria-label': 'Filter by name', oninput })),
       h('div.stack', { 'aria-label': 'Installation' }, conditionsOf().map(conditionNotice)),
-      this.#all.length > 0 && overallHealth(this.#byUrgency(), this.#reported && report),
+      this.#all.length > 0 && !outage && overallHealth(this.#byUrgency(), this.#reported && report),
       h('div.clusters', cards.length ? cards : empty(this.#all.length ? 'No cluster matches the filter.' : 'No clusters are visible to this token. Create one with "redoubt cluster create".')),
       this.#activity.draw([...this.#figures.values()]),
     ];

@@ -8,19 +8,31 @@ export const severityTone = { ok: 'good', unknown: 'warn', warning: 'warn', crit
 
 export let report = null; // null: unknown
 
-export const forgetReport = () => (report = null);
+export let outage = null; // the conditions that the control plane gives while etcd has no quorum
+
+export const forgetReport = () => (report = outage = null);
+
+// noteFailure keeps the last report, unless the error has a newer one of the machines. That has no clusters.
+export function noteFailure({ health }) {
+  outage = health?.conditions ?? null;
+  if (!health?.machines.length) return;
+  const ofClusters = report?.conditions.filter(c => c.cluster) ?? [];
+  report = { ...health, conditions: [...health.conditions, ...ofClusters], clusters: report?.clusters ?? [] };
+}
 
 export async function loadReport() {
   try {
     report = await get('health');
+    outage = null;
   } catch (error) {
-    forgetReport();
+    noteFailure(error);
     throw error;
   }
 }
 
 // conditionsOf returns those of a cluster or, without a name, those of the installation and its machines.
-export const conditionsOf = name => report?.conditions.filter(c => c.cluster === name) ?? [];
+// The frame shows those of an outage.
+export const conditionsOf = name => report?.conditions.filter(c => c.cluster === name && !outage?.includes(c)) ?? [];
 
 const withCommands = text => text.split('`').map((part, i) => (i % 2 ? h('code', part) : part));
 

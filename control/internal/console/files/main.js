@@ -4,7 +4,7 @@
 import { get, now, token } from './api.js';
 import { Cluster, tabs } from './cluster.js';
 import { Clusters } from './clusters.js';
-import { forgetReport, report } from './conditions.js';
+import { conditionNotice, forgetReport, noteFailure, outage, report } from './conditions.js';
 import { h, render } from './dom.js';
 import { step } from './figures.js';
 import { clock } from './format.js';
@@ -16,17 +16,24 @@ const [header, main, footer] = document.body.children;
 
 let self = null; // the token as the API knows it
 let refusal = '';
+let awaitsQuorum = false; // the token cannot be checked until then
 let paused = false;
 let open = null; // {view, at, loading, errors}; null: nobody is signed in
 
 async function signIn(text) {
   if (!/^[!-~]+$/.test(text)) return signOut('That is not a valid token: tokens start with rdt_ and contain no spaces.');
   token.set(text);
+  awaitsQuorum = false;
   try {
     self = await get('tokens/self');
   } catch (error) {
-    return signOut(error.status === 401 ? 'This control plane does not accept that token.' : error.message);
+    if (!error.health) return signOut(error.status === 401 ? 'This control plane does not accept that token.' : error.message);
+    noteFailure(error);
+    awaitsQuorum = true;
+    refusal = 'The sign-in continues when etcd has a quorum again.';
+    return draw();
   }
+  forgetReport();
   navigate();
 }
 
@@ -35,6 +42,7 @@ function signOut(why) {
   forgetReport();
   open?.view.close?.();
   self = open = null;
+  awaitsQuorum = false;
   refusal = why;
   draw();
 }
@@ -56,6 +64,7 @@ function navigate() {
 
 // Each load goes at its own pace: object storage that is away must not hold up the nodes' figures.
 function refresh() {
+  if (awaitsQuorum) return signIn(token.get());
   if (!open || paused || document.hidden) return;
   const mine = open;
   Object.entries(mine.view.loads()).filter(([name]) => !mine.loading.has(name)).forEach(async ([name, load]) => {
@@ -104,10 +113,11 @@ function draw() {
     h('span', `Role ${self.role}, ${self.clusters ? 'for ' + self.clusters.join(', ') : 'all clusters'}. Times are local.`),
     h('span.chips.wide', Object.entries({ c: 'clusters', '1–5': 'views', '← →': 'in a chart', p: 'pause', t: 'theme' }).map(([key, what]) => h('span', h('kbd', key), ' ', what))),
   ]);
-  if (!open) return render(main, signInForm(signIn, refusal));
+  const causes = h('div.stack', { 'aria-label': 'Outage' }, outage?.map(conditionNotice));
+  if (!open) return render(main, outage && causes, signInForm(signIn, refusal));
   const body = open.view.draw();
   render(main,
-    h('div.stack', { role: 'alert' }, errors.map(text => notice(text + (body ? `. Retrying; last updated at ${clock(open.at)}.` : ''), 'bad'))),
+    h('div.stack', { role: 'alert' }, errors.map(text => notice(text + (body ? `. Retrying; last updated at ${clock(open.at)}.` : ''), 'bad')), outage && causes),
     h('div.stack', { class: errors.length > 0 && 'stale' }, body ?? (!errors.length && empty('Loading…'))));
 }
 
