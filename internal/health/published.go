@@ -42,11 +42,24 @@ type stored struct {
 
 // Publish stores a server's result.
 func Publish(ctx context.Context, etcd clientv3.KV, h wire.Health) error {
-	b, err := json.Marshal(stored{&h, &h.Pending})
-	if err == nil {
-		_, err = etcd.Put(ctx, publishedKey, string(b))
-	}
+	_, err := Replace(ctx, etcd, h)
 	return err
+}
+
+// Replace is Publish, and returns the result that was stored before, or the zero value.
+func Replace(ctx context.Context, etcd clientv3.KV, h wire.Health) (before wire.Health, _ error) {
+	b, err := json.Marshal(stored{&h, &h.Pending})
+	if err != nil {
+		return before, err
+	}
+	r, err := etcd.Put(ctx, publishedKey, string(b), clientv3.WithPrevKV())
+	if err != nil {
+		return before, err
+	}
+	if r.PrevKv == nil || json.Unmarshal(r.PrevKv.Value, &before) != nil {
+		return wire.Health{}, nil
+	}
+	return before, nil
 }
 
 // Published returns the last result that was stored, however old, and whether etcd belongs to servers.

@@ -33,6 +33,7 @@ func (s *supervisor) assemble() {
 	s.monitor = checkup.Monitor{
 		Etcd: s.etcd, Local: s.local, Peers: s.peers, BucketClock: &s.meter.BucketClock,
 		State: s.state, Status: s.status.Load, Checked: s.checked.Load, Report: s.cfg.ReportHealth, Log: s.log,
+		Events: store.Attach(s.etcd, store.Options{}).Events,
 	}
 
 	events := mover.Events{Store: store.Attach(s.etcd, store.Options{}).Events, Log: s.log}

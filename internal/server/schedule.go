@@ -102,7 +102,7 @@ func (s *supervisor) startLoops(ctx context.Context, loops *sync.WaitGroup) {
 	// What the machine knows of the installation. A recovery depends on it, so none of it waits for a quorum.
 
 	// Every 5 s: report the installation's health. etcd's leader derives it (health.Derive), and so does any server
-	// that finds no recent result.
+	// that finds no recent result. Lost machines and a lost quorum become events.
 	always(s.monitor.Run)
 	// Every minute, every 10 s while it is not confirmed, and at once after a step: vote on this machine's clock.
 	always(func(ctx context.Context) { s.witnesses.Watch(ctx, s.log) })

@@ -8,6 +8,7 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/redoubtdb/redoubt/control/store"
 	"github.com/redoubtdb/redoubt/control/wire"
 	"github.com/redoubtdb/redoubt/internal/base/backoff"
 	"github.com/redoubtdb/redoubt/internal/health"
@@ -33,9 +34,14 @@ type Monitor struct {
 	Status      func() *roster.Status
 	Checked     func() *etcdstate.LastCheck
 	Report      func(wire.Health)
+	Events      *store.Events
 	Log         *slog.Logger
 
 	latest atomic.Pointer[wire.Health] // the last that was reported
+
+	// Only Run uses these.
+	outage     outage
+	unrecorded eventQueue
 }
 
 // Run reports the installation's health, until ctx ends. etcd's leader checks and publishes it. Another server does
@@ -59,7 +65,19 @@ func (m *Monitor) Run(ctx context.Context) {
 		if last = h; ctx.Err() == nil {
 			m.latest.Store(&h)
 			m.Report(h)
+			m.recordEvents(ctx, h)
 		}
+	}
+}
+
+func (m *Monitor) recordEvents(ctx context.Context, h wire.Health) {
+	m.unrecorded.add(m.Events, m.outage.observe(m.State().Self.Name, h))
+	// Until a recovery has finished, only it writes the control plane's keys.
+	if !m.Status().Quorum || m.State().View.Recovering {
+		return
+	}
+	if err := m.unrecorded.flush(ctx); err != nil {
+		m.Log.Debug("cannot record an event yet", "err", err)
 	}
 }
 
@@ -74,9 +92,13 @@ func (m *Monitor) checkHealth(ctx context.Context, c *Checkup, last wire.Health)
 	if facts.Fleet != nil && m.Status().Quorum {
 		ctx, cancel := context.WithTimeout(ctx, timing.EtcdTimeout)
 		defer cancel()
-		if err := health.Publish(ctx, m.Etcd, h); err != nil {
+		before, err := health.Replace(ctx, m.Etcd, h)
+		if err != nil {
 			m.Log.Debug("cannot publish the installation's health", "err", err) // readers report that it is old
+			return h
 		}
+		// Each result is replaced once, so a change is recorded once, whichever server publishes.
+		m.unrecorded.add(m.Events, machineEvents(before, h))
 	}
 	return h
 }

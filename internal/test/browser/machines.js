@@ -64,6 +64,10 @@ const steps = {
       await see(named('Installation'), 'voter c does not answer');
       await see('.cluster', /shop.*Commands\/s/);
       assert.doesNotMatch(await page.innerText('main'), /No problems/);
+      await see('.feed li', /voter c does not answer.*hosts\/c/);
+      await page.click('.cluster[href="#/shop"]');
+      await page.getByRole('link', { name: 'Activity' }).click();
+      await see('.feed li', /voter c does not answer.*hosts\/c/);
       await loseQuorum();
     } finally {
       signal('SIGCONT');
@@ -75,6 +79,9 @@ const steps = {
     await openMachines();
     await see(named('Machine c'), 'Statusready');
     await page.getByText('voter c does not answer').waitFor({ state: 'detached' });
+    await press('c');
+    await see('.feed li', 'server a reached no quorum of etcd');
+    await see('.feed li', 'server c answers again');
     assert.deepEqual(complaints, []);
   },
 };

@@ -88,6 +88,7 @@ func TestMembership(t *testing.T) {
 	a.PowerOff()
 	b.AwaitServers("Degraded", "a voter down .*MachineDown", "b voter ready", "c voter ready")
 	b.AwaitOutput("status", "voter a does not answer .* `redoubt server remove a`")
+	b.AwaitOutput("event ls --resource hosts/a", "Warning MachineDown voter a does not answer")
 	contains(t, b.Log()+c.Log(), "etcd: lost TCP streaming connection")
 	contains(t, b.Run(1, "server", "restart"), "would break etcd's quorum")
 	contains(t, b.Run(1, "server", "remove", "c"), "would break etcd's quorum")

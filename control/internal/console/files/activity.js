@@ -8,16 +8,19 @@ const most = 30;
 const mostOfAll = 10; // on the first page, where they must not hide the clusters' health
 const warningsFor = 24 * 3600000;
 const tones = { pending: 'info', running: 'info', done: 'good', failed: 'bad' };
+const newestFirst = (a, b) => Date.parse(b.time) - Date.parse(a.time);
 
 export class Activity {
   #most;
   #query;
+  #cluster;
   #events = null;
   #warnings = null;
   #operations = null;
   #newest = null;
 
   constructor(cluster) {
+    this.#cluster = cluster;
     this.#most = cluster ? most : mostOfAll;
     this.#query = `limit=${this.#most}` + (cluster ? '&resource=' + encodeURIComponent('clusters/' + cluster) : '');
   }
@@ -27,8 +30,16 @@ export class Activity {
     const newest = (await get('events?limit=1')).items?.[0]?.id;
     if (newest === this.#newest && this.#operations.every(o => o.ended)) return;
     const lists = ['events?type=Warning&', 'events?', 'operations?'].map(async path => (await get(path + this.#query)).items ?? []);
-    [this.#warnings, this.#events, this.#operations] = await Promise.all(lists);
-    this.#newest = newest;
+    const [warnings, events, operations, ofMachines] = await Promise.all([...lists, this.#machineWarnings()]);
+    this.#warnings = [...warnings, ...ofMachines].sort(newestFirst);
+    [this.#events, this.#operations, this.#newest] = [events, operations, newest];
+  }
+
+  // A lost machine explains a cluster's failover, but is no event of that cluster.
+  async #machineWarnings() {
+    if (!this.#cluster) return [];
+    const { items } = await get(`events?type=Warning&limit=${most}`);
+    return items?.filter(e => e.resource.startsWith('hosts/')) ?? [];
   }
 
   // draw adds the terms that nodes tell of: no control plane records those of a cluster that it does not run.
@@ -39,7 +50,7 @@ export class Activity {
     })));
     const warnings = this.#warnings.filter(e => now() - Date.parse(e.time) < warningsFor);
     const routine = this.#events.filter(e => !warnings.some(w => w.id === e.id));
-    const events = [...routine, ...terms].sort((a, b) => Date.parse(b.time) - Date.parse(a.time)).slice(0, this.#most);
+    const events = [...routine, ...terms].sort(newestFirst).slice(0, this.#most);
     return [
       warnings.length > 0 && card('Warnings', 'in the last 24 hours', h('ol.feed', warnings.map(event))),
       h('div.halves',
