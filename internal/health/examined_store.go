@@ -1,9 +1,11 @@
 package health
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"strings"
+	"time"
 
 	"github.com/aws/smithy-go"
 
@@ -27,7 +29,12 @@ type Store struct {
 	SingleZone string // see s3segments.Store.SingleZone
 	ZonesErr   error
 	OnlyRules  bool // the rest was examined for the whole bucket
+	// Latency is that of a small request.
+	Latency time.Duration
 }
+
+// Slow reports whether checks that take dozens of requests would take minutes.
+func (b Store) Slow() bool { return b.Latency >= condition.SlowBucketRequest }
 
 func (b Store) check(s subject) {
 	switch {
@@ -44,11 +51,17 @@ func (b Store) check(s subject) {
 		s.advise(condition.BucketUnsafe, critical, b.Conditions.Error(), "Use an S3 service or version that supports If-None-Match on PUT.")
 	case conformance.IsViolation(b.Conditions):
 		s.advise(condition.BucketUnsafe, critical, b.Conditions.Error(), "Run `redoubt store check`, and move to a store that passes it.")
+	case errors.Is(b.Conditions, context.DeadlineExceeded):
+		s.pass("%s can be listed", b.URL)
+		s.unchecked("conditional writes: the test has not finished in time", "Run `redoubt store check`.")
 	case errors.Is(b.Conditions, ErrNoOwner):
 		s.pass("%s can be listed", b.URL)
 		s.unchecked("conditional writes: "+b.Conditions.Error(), "Start a node: it tests conditional writes before it serves clients.")
 	default:
 		s.advise(condition.BucketUnsafe, warning, fmt.Sprintf("a read or a conditional write failed: %v", b.Conditions), "If nodes use these credentials, grant them GetObject and PutObject.")
+	}
+	if b.Slow() {
+		s.add(condition.BucketSlow, warning, "%s is slow: a small request takes %v", b.URL, b.Latency.Round(100*time.Millisecond))
 	}
 	if strings.HasPrefix(b.Server, "SeaweedFS") {
 		s.advise(condition.BucketUnsafe, warning, "SeaweedFS does not fsync before it acknowledges an upload by default, so a power failure can lose acknowledged writes",

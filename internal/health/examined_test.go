@@ -2,6 +2,7 @@ package health
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"regexp"
@@ -109,6 +110,8 @@ var examinedCases = []struct {
 	{"critical BucketUnreachable", "store", "is unavailable", func(d *byHand) { d.store.Err = errAway }},
 	{"critical BucketUnsafe", "store", s3segments.ErrNoConditions.Error(), func(d *byHand) { d.store.Conditions = s3segments.ErrNoConditions }},
 	{"unknown ReportMissing", "store", "conditional", func(d *byHand) { d.store.Conditions = ErrNoOwner }},
+	{"warning BucketSlow", "store", "takes 2s", func(d *byHand) { d.store.Latency = 2 * time.Second }},
+	{"unknown ReportMissing", "store", "not finished in time", func(d *byHand) { d.store.Conditions = context.DeadlineExceeded }},
 	{"warning BucketUnsafe", "store", "write failed", func(d *byHand) { d.store.Conditions = errAway }},
 	{"critical BucketUnsafe", "store", `"tidy"`, func(d *byHand) { d.store.Rules = []string{"tidy"} }},
 	{"unknown ReportMissing", "store", "lifecycle", func(d *byHand) { d.store.RulesErr = errAway }},

@@ -5,10 +5,13 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
+	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/health"
 	"github.com/redoubtdb/redoubt/internal/history/clusterlog"
 	"github.com/redoubtdb/redoubt/internal/jobs/admin"
+	"github.com/redoubtdb/redoubt/internal/telemetry/condition"
 	"github.com/redoubtdb/redoubt/internal/test/badobjects"
 	"github.com/redoubtdb/redoubt/internal/test/bubble"
 	"github.com/redoubtdb/redoubt/internal/test/sim/fabric"
@@ -48,4 +51,38 @@ func TestQuickCheckRunsIfItCanCleanUp(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestQuickCheckOfASlowBucket(t *testing.T) {
+	const latency = 2 * time.Second
+	bubble.Test(t, func(t *testing.T) {
+		network := fabric.New(1)
+		defer network.Close()
+		cfg := new(mems3.Server).Config(network.Host("client"), "shop")
+		next := cfg.Transport
+		cfg.Transport = badobjects.Func(func(r *http.Request) (*http.Response, error) {
+			time.Sleep(latency)
+			return next.RoundTrip(r)
+		})
+		store, err := s3segments.OpenStore(t.Context(), cfg)
+		if err != nil {
+			t.Fatal(err)
+		}
+		shard := s3segments.NewShard(store, 0)
+		if err := shard.PutOwner(t.Context(), shard.NewOwner("id", 1)); err != nil {
+			t.Fatal(err)
+		}
+
+		began := time.Now()
+		e := newExamination(Target{Cluster: admin.Open(clusterlog.Open(nil, store, nil, "shop", nil))}, Options{Quick: true})
+		e.examineStore(t.Context())
+		e.examineData(t.Context(), 0, etcdfence.State{Initialized: true}, nil)
+		took := time.Since(began)
+
+		report := reportOf(health.Explain(health.Facts{Examination: e.shared}))
+		slow := slices.ContainsFunc(report, func(f Finding) bool { return f.Code == condition.BucketSlow && strings.Contains(f.Text, "2s") })
+		if took > 6*latency || !slow || report.Count(Problem) != 0 || report.Count(Warning) != 1 || report.Count(Unchecked) < 2 {
+			t.Errorf("after %v: %q", took, report)
+		}
+	})
 }

@@ -102,6 +102,8 @@ type examination struct {
 	found    *health.Examination // that of the current cluster, or else shared
 	observed time.Time           // when the nodes' reports were read
 	dataset  int64               // bytes of the largest node
+	// spareStore is set in a quick examination of a slow bucket. It omits the checks that take many requests.
+	spareStore bool
 	// headLimits are summed over the examined shards, by the name of their etcd.
 	headLimits map[string]int64
 }

@@ -50,7 +50,7 @@ func (e *examination) examineShards(ctx context.Context, c *health.Cluster) (err
 			return err
 		}
 	}
-	if e.target.StoreErr == nil && e.target.Etcds().Err() == nil {
+	if e.target.StoreErr == nil && !e.spareStore && e.target.Etcds().Err() == nil {
 		e.step("comparing etcd with object storage")
 		c.ReadRecovery(ctx, e.target.Cluster)
 	}

@@ -37,7 +37,7 @@ func ExamineInstallation(ctx context.Context, t Target, facts health.Facts, clus
 		if err := e.examineCluster(ctx, cluster, c); err != nil {
 			e.skip(condition.AreaNodes, fmt.Sprintf("nodes, limits, log and snapshots of cluster %s: %v", cluster.Name, err), "Run doctor again when etcd is available.")
 		}
-		if cluster.Name != t.Name && e.target.StoreErr == nil {
+		if cluster.Name != t.Name && e.target.StoreErr == nil && !e.spareStore {
 			c.Examination.Stores = append(c.Examination.Stores, lookAtRules(ctx, cluster.Store))
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"path"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
@@ -25,7 +26,12 @@ import (
 func (e *examination) examineStore(ctx context.Context) {
 	e.step("checking object storage")
 	store := e.lookAtStore(ctx)
-	if e.target.StoreErr = store.Err; store.Err == nil && (store.Conditions == nil || errors.Is(store.Conditions, health.ErrNoOwner)) {
+	e.target.StoreErr, e.spareStore = store.Err, e.Quick && store.Slow()
+	switch {
+	case store.Err != nil:
+	case store.Slow(): // the check would reach its time limit, and leave objects behind
+		e.skip(condition.AreaStore, "concurrent writes and listings: the bucket is too slow", "Run `redoubt store check`.")
+	case store.Conditions == nil || errors.Is(store.Conditions, health.ErrNoOwner):
 		e.checkConformance(ctx, &store)
 	}
 	e.found.Stores = append(e.found.Stores, store)
@@ -49,6 +55,23 @@ func (e *examination) lookAtStore(ctx context.Context) health.Store {
 	if e.target.StoreErr != nil {
 		return health.Store{URL: e.target.StoreURL, Err: e.target.StoreErr}
 	}
+	facts := e.reachStore(ctx)
+	if facts.Err != nil {
+		return facts
+	}
+
+	ctx, cancel := briefly(ctx)
+	defer cancel()
+	var all sync.WaitGroup
+	all.Go(func() { facts.Conditions = e.checkConditions(ctx) })
+	all.Go(func() { facts.SingleZone, facts.ZonesErr = e.target.Store.SingleZone(ctx) })
+	all.Go(func() { facts.Rules, facts.RulesErr = e.target.Store.HarmfulRules(ctx) })
+	all.Wait()
+	return facts
+}
+
+// reachStore makes two small requests, and times them.
+func (e *examination) reachStore(ctx context.Context) health.Store {
 	store := e.target.Store
 	ctx, cancel := briefly(ctx)
 	defer cancel()
@@ -67,23 +90,32 @@ func (e *examination) lookAtStore(ctx context.Context) health.Store {
 		facts.Err = cmp.Or(context.Cause(ctx), facts.Err)
 		return facts
 	}
-	segments := e.anyShard().Log.Segments
-	if servers := e.target.Servers; servers != nil {
-		facts.Conditions = servers.CheckConditions(ctx)
-	} else if owner, err := segments.Owner(ctx); owner == nil {
-		facts.Conditions = cmp.Or(err, health.ErrNoOwner)
-	} else {
-		facts.Conditions = segments.CheckConditions(ctx, *owner)
-	}
-	facts.SingleZone, facts.ZonesErr = store.SingleZone(ctx)
-	facts.Rules, facts.RulesErr = store.HarmfulRules(ctx)
+	// The first request also fetches credentials and connects.
+	facts.Latency = min(clock.Answered.Sub(clock.Asked), time.Since(clock.Answered))
 	return facts
+}
+
+// checkConditions tries a conditional write that the store must reject.
+func (e *examination) checkConditions(ctx context.Context) error {
+	if servers := e.target.Servers; servers != nil {
+		return servers.CheckConditions(ctx)
+	}
+	segments := e.anyShard().Log.Segments
+	owner, err := segments.Owner(ctx)
+	if owner == nil {
+		return cmp.Or(err, health.ErrNoOwner)
+	}
+	return segments.CheckConditions(ctx, *owner)
 }
 
 // examineData looks at what is stored of a shard.
 func (e *examination) examineData(ctx context.Context, shard int, st etcdfence.State, nodes []etcdfence.NodeInfo) {
 	if e.target.StoreErr != nil {
 		e.skip(condition.AreaLog, fmt.Sprintf("log and snapshots of shard %d", shard), "Run doctor again when object storage is available.")
+		return
+	}
+	if e.spareStore {
+		e.skip(condition.AreaLog, fmt.Sprintf("log and snapshots of shard %d: the bucket is too slow for a quick check", shard), "Run `redoubt doctor`, which waits for it.")
 		return
 	}
 	e.step("reading the log of shard %d", shard)

@@ -22,6 +22,7 @@ const (
 	HotSlot              = "HotSlot"
 	MoveStuck            = "MoveStuck"
 	ReshardingUnfinished = "ReshardingUnfinished"
+	BucketSlow           = "BucketSlow"
 )
 
 // Their thresholds.
@@ -29,6 +30,9 @@ const (
 	EtcdRequestBytes   = 1536 << 10 // etcd's default
 	EtcdSnapshotCount  = 1000
 	EtcdCatchUpEntries = 500
+
+	// SlowBucketRequest is how long the faster of two small requests takes in a slow bucket.
+	SlowBucketRequest = time.Second
 
 	// FewClients is a maxclients that points to the common limit of 1024 open files.
 	FewClients = 1000
@@ -265,5 +269,18 @@ var checkRows = []Row{
 		},
 		Done:   "`redoubt doctor --cluster {cluster}` no longer reports it.",
 		ByHand: "To drain an etcd, start new shards on another one, and run `redoubt reshard --drain`.",
+	},
+	{
+		Code:   BucketSlow,
+		Area:   AreaStore,
+		Levels: []Level{{Severity: Warning, When: "Two small requests to the bucket each take at least " + Span(SlowBucketRequest) + "."}},
+		Impact: "Writes over 1 MiB are slow, and so are starts of nodes, snapshots and restores. Other writes are throttled if they outpace the uploads.",
+		Advice: "Check the object store's load, and the network and any proxy on the way to it.",
+		Steps: []string{
+			"Run `redoubt doctor --quick` on another server. If the bucket is fast there, check this server's network, name servers and proxy.",
+			"Otherwise check the object store's load, or your provider's status page.",
+			"If `redoubt status` shows [HeadFilling](#headfilling), follow that runbook meanwhile.",
+		},
+		Done: "`redoubt doctor --quick` no longer shows `BucketSlow`.",
 	},
 }

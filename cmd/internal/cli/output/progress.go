@@ -16,6 +16,7 @@ const (
 	// progressAfter is the delay before the line first appears.
 	progressAfter = 300 * time.Millisecond
 	progressEvery = 200 * time.Millisecond
+	logEvery      = 5 * time.Second
 
 	retryNoticeAfter = 15 * time.Second
 
@@ -45,6 +46,35 @@ func NewProgress(w io.Writer, text string) *Progress {
 	}
 	go p.draw()
 	return p
+}
+
+// NewLoggedProgress is NewProgress for work that is usually brief. Without a terminal, it prints the text every few
+// seconds, if that has changed.
+func NewLoggedProgress(w io.Writer, text string) *Progress {
+	p := NewProgress(w, text)
+	if p.plain {
+		p.over = make(chan struct{})
+		go p.log()
+	}
+	return p
+}
+
+func (p *Progress) log() {
+	defer close(p.over)
+	for printed := ""; ; {
+		select {
+		case <-time.After(logEvery):
+		case <-p.stop:
+			return
+		}
+		p.mu.Lock()
+		text := p.text
+		p.mu.Unlock()
+		if text != printed {
+			fmt.Fprintln(p.w, "Still working:", printable.Line(text))
+		}
+		printed = text
+	}
 }
 
 // Set replaces the text.

@@ -120,7 +120,11 @@ func (r doctorReport) print(w io.Writer) error {
 
 // examine opens the target's clients and runs the checks. A client that cannot be opened is a finding.
 func (o *doctorOptions) examine(cmd *cobra.Command, t *target.Target) (report doctor.Report, err error) {
-	ctx, p := cmd.Context(), output.NewProgress(cmd.ErrOrStderr(), "connecting")
+	newProgress := output.NewLoggedProgress
+	if asJSON, _ := cmd.Flags().GetBool("json"); asJSON {
+		newProgress = output.NewProgress
+	}
+	ctx, p := cmd.Context(), newProgress(cmd.ErrOrStderr(), "connecting")
 	s, conn := &target.Session{Target: t}, &t.Conn
 	subject := doctor.Target{
 		EtcdURLs: conn.EtcdURLs(), EtcdTLS: conn.EtcdTLS(), EtcdHint: conn.PlaintextHint,
