@@ -48,6 +48,7 @@ func (n *Node) reportStatus(q insight.Question) insight.Report {
 		v.DataBytes, v.Policy, v.SystemMemory = view.Dataset, view.MaxMemoryPolicy, n.settings.Memory
 		v.Clients, v.MaxClients = int64(n.server.Clients()), n.settings.MaxClients.Load()
 		v.FilesLimitClients = v.MaxClients >= n.settings.ClientFiles
+		v.DifferingSlots, v.SinceMoveMismatch = n.metrics.Slots.Differing()
 		v.DroppedWrites, v.SinceDroppedWrite = n.server.DroppedWrites(), n.server.SinceDroppedWrite()
 		if p := n.leading.Load(); p != nil {
 			v.HeadBytes = p.term.HeadBytes()

@@ -39,6 +39,7 @@ func (n *Node) moveSlots(ctx context.Context, p *leadership) {
 		Cluster: n.shard.Cluster, Term: p.term, Source: n.moveSource, Logger: n.log,
 		Requests: track,
 		Mismatch: n.metrics.Slots.CountMismatch,
+		Released: n.metrics.Slots.NoteRelease,
 		Crowded: func() bool {
 			h := p.headUse()
 			return h.committed+h.queued > h.limit/2

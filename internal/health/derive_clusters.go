@@ -212,6 +212,9 @@ func (s subject) checkNode(c Cluster, n Node) {
 	if v.Lag > condition.MaxReplicaLag && n.Role == "replica" && !planned {
 		s.add(condition.ReplicaBehind, warning, "%s is %v behind", n.ID, v.Lag.Round(time.Second))
 	}
+	if v.DifferingSlots > 0 && v.SinceMoveMismatch < condition.MoveMismatchShown {
+		s.add(condition.MoveMismatch, critical, "a move of %d slots was aborted, because their copy differed from the memory of %s", v.DifferingSlots, n.ID)
+	}
 	if v.StandbyError != "" {
 		s.add(condition.StandbyStalled, warning, "%s cannot follow its bucket: %s", n.ID, v.StandbyError)
 	}

@@ -198,7 +198,7 @@ var nodeAlerts = []Alert{
 			"Look for failovers, flushes and a target without enough memory, then run `redoubt reshard --resume` if the command has exited.",
 	},
 	{
-		Name: "RedoubtMoveMismatch", Code: "MoveMismatch", Severity: Critical,
+		Name: "RedoubtMoveMismatch", Code: MoveMismatch, Severity: Critical,
 		When: "In the last hour, a move was aborted because its copy differed from the source's memory.",
 		Expr: `
 			sum by (namespace, cluster, shard) (

@@ -43,6 +43,7 @@ const (
 	HeadFilling         = "HeadFilling"
 	LogIncomplete       = "LogIncomplete"
 	MemoryDiffers       = "MemoryDiffers"
+	MoveMismatch        = "MoveMismatch"
 	VerificationOverdue = "VerificationOverdue"
 	StorageDamaged      = "StorageDamaged"
 	ScrubOverdue        = "ScrubOverdue"

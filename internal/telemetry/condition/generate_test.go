@@ -37,7 +37,7 @@ func TestGeneratedFiles(t *testing.T) {
 	for path, want := range map[string]string{
 		rulesFile:   "# " + generated + "\n#\n" + read(t, "testdata/alerts-head.yml") + renderRules(),
 		RunbookPage: "# Runbooks\n\n" + pageMarker + "\n" + runbooksIntro + renderRunbooks(),
-		guidePage:   guide + pageMarker + renderAlertIndex() + renderUnalerted(),
+		guidePage:   guide + pageMarker + renderAlertIndex() + renderAlertOnly() + renderUnalerted(),
 	} {
 		if *update {
 			if err := os.WriteFile(root+path, []byte(want), 0o644); err != nil {
@@ -81,6 +81,16 @@ func renderAlertIndex() string {
 		fmt.Fprintf(&b, "| <a id=%q></a>`%s` | %s | %s | %s |\n", strings.ToLower(a.Name), a.Name, a.Severity, after(a.For), runbook)
 	}
 	return b.String()
+}
+
+func renderAlertOnly() string {
+	var links []string
+	for _, r := range metricRows {
+		links = append(links, link("runbooks.md", r.Code))
+	}
+	slices.Sort(links)
+	return "\n## Conditions that only alerts find\n\n`redoubt status`, the API and the console do not show these conditions, most of which need the history that Prometheus keeps. None is critical.\n\n" +
+		strings.Join(links, ", ") + ".\n"
 }
 
 func needsDoctor(r Row) bool {

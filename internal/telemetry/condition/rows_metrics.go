@@ -98,18 +98,6 @@ var metricRows = []Row{
 		Done: "`redoubt_move_aborts_total` stops increasing.",
 	},
 	{
-		Code:   "MoveMismatch",
-		Area:   AreaShards,
-		Impact: "The source still serves the slots. Because of a bug or faulty memory, some keys could change when its nodes restart.",
-		Steps: []string{
-			"Before you restart a node of the source, [save a replica's memory](disaster-recovery.md#save-a-nodes-memory). New nodes and moves then start from that snapshot.",
-			"Run `redoubt reshard --cluster {cluster} --resume`.",
-			"If the copy differs again, the primary differs from its replica. Run `redoubt verify --cluster {cluster}`, and follow [MemoryDiffers](#memorydiffers).",
-			"Report the `reason` in the primary's log as a bug.",
-		},
-		Done: "the resharding finishes.",
-	},
-	{
 		Code:   "TokenExpiring",
 		Area:   AreaCertificates,
 		Impact: "Nothing. Terraform and other clients of the API that use this [token](control-plane.md#tokens) will be refused.",

@@ -187,4 +187,18 @@ var nodeRows = []Row{
 		},
 		Done: "`redoubt status` no longer shows `VerificationOverdue`.",
 	},
+	{
+		Code:   MoveMismatch,
+		Area:   AreaShards,
+		Levels: []Level{{Severity: Critical, When: "Within " + Span(MoveMismatchShown) + ", a move was aborted because its copy differed from the source's memory, and those slots have not moved since."}},
+		Impact: "The source still serves the slots. Because of a bug or faulty memory, some keys could change when its nodes restart.",
+		Advice: "Do not restart the shard's nodes. Save the memory of a replica with `redoubt snapshot create --from-node NODE`, so that the move starts from that snapshot.",
+		Steps: []string{
+			"Before you restart a node of the source, [save a replica's memory](disaster-recovery.md#save-a-nodes-memory). New nodes and moves then start from that snapshot.",
+			"A control plane repeats the move by itself. If you run the resharding yourself, run `redoubt reshard --cluster {cluster} --resume`.",
+			"If the copy differs again, the primary differs from its replica. Run `redoubt verify --cluster {cluster}`, and follow [MemoryDiffers](#memorydiffers).",
+			"Report the `reason` in the primary's log as a bug.",
+		},
+		Done: "the resharding finishes, and `redoubt status` no longer shows `MoveMismatch`.",
+	},
 }

@@ -49,7 +49,7 @@ func TestAlertsAgreeWithTheirRows(t *testing.T) {
 	for _, a := range Alerts() {
 		if r := Of(a.Code); r.Code == "" {
 			t.Errorf("%s has no row", a.Name)
-		} else if len(r.Levels) > 0 && !r.Has(a.Severity) {
+		} else if (len(r.Levels) > 0 || a.Severity == Critical) && !r.Has(a.Severity) {
 			t.Errorf("%s is %s, which %s never is", a.Name, a.Severity, r.Code)
 		}
 	}

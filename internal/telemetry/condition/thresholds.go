@@ -35,6 +35,8 @@ const (
 	SealingGrace = 25 * time.Second
 	MaxBackupAge = 2 * day
 	MaxMirrorLag = 40 * time.Second
+	// MoveMismatchShown is for how long a copy that has differed is reported, unless its slots move.
+	MoveMismatchShown = time.Hour
 	// RegionReportGrace is how long a standby or a new mirror may be unchecked before that is a warning.
 	RegionReportGrace = 2 * time.Minute
 	// MaxMirrorSilence is the time after which a mirror that does not report counts as failing.

@@ -32,4 +32,8 @@ type Vitals struct {
 	// to a write. SinceDroppedWrite is the age of the last. An older node omits both.
 	DroppedWrites     uint64        `json:"dropped_writes,omitempty"`
 	SinceDroppedWrite time.Duration `json:"since_dropped_write_ns,omitempty"`
+	// DifferingSlots counts the slots that have not moved away because their copy differed from this node's memory.
+	// SinceMoveMismatch is the age of the last such copy. An older node omits both.
+	DifferingSlots    int           `json:"differing_slots,omitempty"`
+	SinceMoveMismatch time.Duration `json:"since_move_mismatch_ns,omitempty"`
 }

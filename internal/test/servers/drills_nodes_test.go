@@ -9,6 +9,7 @@ import (
 
 	"github.com/redoubtdb/redoubt/internal/telemetry/condition"
 	"github.com/redoubtdb/redoubt/internal/test/runbooks"
+	"github.com/redoubtdb/redoubt/internal/test/stores"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 )
 
@@ -78,4 +79,20 @@ func TestDrillMemoryDiffers(t *testing.T) {
 	contains(t, d.Run("redoubt repair --cluster shop --keep primary"), "aside/repair/")
 	d.Finish()
 	r.survivesPowerFailure()
+}
+
+// A move copies its slots from the newest snapshot, which has a key that the primary does not have.
+func TestDrillMoveMismatch(t *testing.T) {
+	testenv.Exhaustive(t)
+	t.Parallel()
+	r := startRig(newMachine(t, "a", testenv.Redoubt(t)), stores.StartVersityGW(t)).withShop("--cluster-mode", "enabled")
+	r.a.publishSnapshotWith(r.s3, orderKeys[1])
+	source := r.a.shop().Shards[0].Nodes[0]
+	r.a.says(0, "cluster update shop --num-shards 2")
+
+	d := runbooks.Await(t, r.a.Command, condition.MoveMismatch)
+	contains(t, d.Seen.Message, source.Name)
+	d.Do("save a replica's memory", func() { r.a.says(0, "snapshot create saved --cluster shop --from-node "+source.Name) })
+	d.Finish()
+	r.a.AwaitOutput("cluster ls", "shop available")
 }

@@ -59,7 +59,10 @@ func TestRepairOnAServer(t *testing.T) {
 }
 
 // publishWrongSnapshot stores a valid snapshot in which the key orders has another type and value.
-func (m *machine) publishWrongSnapshot(s3 *stores.S3) {
+func (m *machine) publishWrongSnapshot(s3 *stores.S3) { m.publishSnapshotWith(s3, "orders") }
+
+// publishSnapshotWith stores a valid snapshot of shard 0 that has only one key, with a wrong value.
+func (m *machine) publishSnapshotWith(s3 *stores.S3, key string) {
 	t, etcd := m.t, m.dialEtcd()
 	store, err := s3segments.OpenStore(t.Context(), s3segments.Config{
 		URL: s3.URL("prod"), Cluster: "shop", Endpoint: s3.Endpoint, Region: s3.Region, PathStyle: true, AccessKey: s3.AccessKey, SecretKey: s3.SecretKey,
@@ -67,5 +70,5 @@ func (m *machine) publishWrongSnapshot(s3 *stores.S3) {
 	must(t, err)
 	defer store.Close()
 	m.awaitSealed()
-	must(t, snapshottest.PublishWrong(t.Context(), snapshot.Open(store, "shop", snapshot.Options{}), etcdfence.Open(etcd, "shop", 0, etcdfence.Options{}), "orders"))
+	must(t, snapshottest.PublishWrong(t.Context(), snapshot.Open(store, "shop", snapshot.Options{}), etcdfence.Open(etcd, "shop", 0, etcdfence.Options{}), key))
 }

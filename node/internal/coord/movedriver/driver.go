@@ -12,6 +12,7 @@ import (
 
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/base/backoff"
+	"github.com/redoubtdb/redoubt/internal/slot"
 	"github.com/redoubtdb/redoubt/internal/slot/migration"
 	"github.com/redoubtdb/redoubt/node/internal/engine"
 	"github.com/redoubtdb/redoubt/node/internal/engine/moves"
@@ -48,8 +49,8 @@ type Config struct {
 	Outage func() bool
 	// Requests is told the requests of all shards, now and after each change.
 	Requests func([]etcdfence.Move)
-	// Mismatch is called for each move from this shard whose copy has differed.
-	Mismatch func()
+	// Mismatch is called for each move from this shard whose copy has differed, and Released for each whose copy has not.
+	Mismatch, Released func(slot.Set)
 }
 
 // driver is one term's part in moves.

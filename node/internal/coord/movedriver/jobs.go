@@ -86,7 +86,10 @@ func (d *driver) logPhase(m *migration.Move) {
 	d.Logger.Info("moving slots", args...)
 	if m.Mismatch && m.Source == d.Shard {
 		d.Logger.Error("a move was aborted because its copy differs; this shard keeps the slots", "move", m.ID, "reason", m.Reason)
-		d.Mismatch()
+		d.Mismatch(m.Slots)
+	}
+	if m.Phase == migration.Released || m.Phase == migration.Deleting || m.Phase == migration.Deleted {
+		d.Released(m.Slots)
 	}
 }
 

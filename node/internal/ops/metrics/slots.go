@@ -8,6 +8,7 @@ import (
 
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/base/backoff"
+	"github.com/redoubtdb/redoubt/internal/slot"
 	"github.com/redoubtdb/redoubt/node/internal/cluster/routing"
 )
 
@@ -23,6 +24,9 @@ type Slots struct {
 	aborts uint64
 
 	mismatches atomic.Uint64
+	// differing are the slots whose copy has differed, until they are moved. Both outlast a term.
+	differing    slot.Set
+	lastMismatch time.Time
 }
 
 // slotSample describes the shard's slots during one interval.
@@ -181,4 +185,27 @@ func (m *Slots) Measure(ctx context.Context, shard int, usage func() []routing.S
 }
 
 // CountMismatch counts a move that was aborted because the copy differed from its source.
-func (m *Slots) CountMismatch() { m.mismatches.Add(1) }
+func (m *Slots) CountMismatch(slots slot.Set) {
+	m.mismatches.Add(1)
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.differing, m.lastMismatch = m.differing.Union(slots), time.Now()
+}
+
+// NoteRelease takes the slots of a move whose copy was the same as its source.
+func (m *Slots) NoteRelease(slots slot.Set) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.differing = m.differing.Minus(slots)
+}
+
+// Differing returns the number of slots whose copy has differed and that have not moved since, and the age of the
+// last such copy.
+func (m *Slots) Differing() (slots int, age time.Duration) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.differing.Empty() {
+		return 0, 0
+	}
+	return m.differing.Len(), time.Since(m.lastMismatch)
+}
