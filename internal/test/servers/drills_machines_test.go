@@ -5,12 +5,15 @@ import (
 	"crypto/x509"
 	"encoding/pem"
 	"path/filepath"
+	"strconv"
+	"strings"
 	"sync"
 	"testing"
 	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/redoubtdb/redoubt/control/fleet"
 	"github.com/redoubtdb/redoubt/internal/crypto/pki"
 	"github.com/redoubtdb/redoubt/internal/server/home"
 	"github.com/redoubtdb/redoubt/internal/telemetry/condition"
@@ -53,6 +56,49 @@ func TestDrillDiskSpace(t *testing.T) {
 	d.Finish()
 	r.a.AwaitOutput("cluster ls", "shop available")
 	r.healthy()
+}
+
+// A mount stands in for a file system that the kernel has made read-only. Open files remain writable.
+func TestDrillDiskReadOnlyAndOpenFiles(t *testing.T) {
+	testenv.Exhaustive(t)
+	t.Parallel()
+	program := isolate(t)
+	if program == "" {
+		return
+	}
+	r := startRig(newMachine(t, "a", program), stores.StartVersityGW(t)).withShop()
+	system := func(name string, args ...string) {
+		cluster.Expect(t, 0, testenv.Command{Name: name, Path: name, Args: args})
+	}
+	dir := r.a.Dir.Path(home.Etcd)
+	system("mount", "--no-mtab", "--bind", "--read-only", dir, dir)
+	makeWritable := sync.OnceFunc(func() { system("umount", "--no-mtab", "--lazy", dir) })
+	defer makeWritable()
+
+	d := runbooks.Await(t, r.a.Command, condition.DiskReadOnly)
+	contains(t, d.Run("redoubt status"), dir+" on a is read-only")
+	d.Do("mount the file system read-write", makeWritable)
+	d.Finish()
+	r.healthy()
+
+	// The primary keeps its files, and can open no other.
+	pid := strconv.Itoa(r.a.primaryPID())
+	system("prlimit", "--pid", pid, "--nofile=3:")
+	d = runbooks.Await(t, r.a.Command, condition.ClientsRefused)
+	contains(t, d.Seen.Message+d.Seen.Advice, "limit of open files", "prlimit --pid "+pid)
+	if out := r.a.Run(0, "status"); strings.Contains(out, "firewall") {
+		t.Errorf("status blames the network:\n%s", out)
+	}
+	d.Do("`prlimit --pid PID --nofile=NUMBER`", func() { system("prlimit", "--pid", pid, "--nofile=1024:") })
+	d.Finish()
+	r.healthy()
+}
+
+// primaryPID returns the process of the installation's only node.
+func (m *machine) primaryPID() int {
+	all, err := fleet.Open(m.dialEtcd(), fleet.Options{}).Overview(m.t.Context())
+	must(m.t, err)
+	return all.Statuses[m.Name][m.shop().Shards[0].Nodes[0].Name].PID
 }
 
 // The control plane's keys are deleted from etcd, as by a mistaken `etcdctl del --prefix`.
