@@ -62,7 +62,8 @@ type Config struct {
 	// FailFast is for a user who waits for an answer. Until a request has succeeded, a read fails within seconds if
 	// etcd has no quorum, and is not repeated. Its Error then has Health.
 	FailFast bool
-	// GiveUp is asked before such a read is repeated. An error ends the request with that error. It may be nil.
+	// GiveUp is asked before such a read is repeated, and if its Health has no machines. An error ends the request
+	// with that error. It may be nil.
 	GiveUp func(context.Context) error
 }
 
@@ -180,13 +181,13 @@ func (c *Client) retry(ctx context.Context, k call, send func(body []byte) error
 	for try := 1; ; try++ {
 		err := send(body)
 		after, again := c.mayRetry(&k, err)
-		if err == nil || !again || try == maxTries || ctx.Err() != nil {
-			return err
-		}
-		if c.failsFast(&k) && c.giveUp != nil {
+		if c.failsFast(&k) && c.giveUp != nil && (again || isUnexplainedOutage(err)) {
 			if cause := c.giveUp(ctx); cause != nil {
 				return cause
 			}
+		}
+		if err == nil || !again || try == maxTries || ctx.Err() != nil {
+			return err
 		}
 		if c.retrying != nil {
 			c.retrying(err)
@@ -200,6 +201,12 @@ func (c *Client) retry(ctx context.Context, k call, send func(body []byte) error
 }
 
 func (c *Client) failsFast(k *call) bool { return k.method == http.MethodGet && c.failFast.Load() }
+
+// isUnexplainedOutage reports whether the control plane has no quorum, and cannot say why.
+func isUnexplainedOutage(err error) bool {
+	answered, ok := errors.AsType[*Error](err)
+	return ok && answered.Health != nil && len(answered.Health.Machines) == 0
+}
 
 // mayRetry judges an error: whether the request may be sent again, and after what time
 // the server asks for that.

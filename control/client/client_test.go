@@ -332,15 +332,23 @@ func TestFailFastEndsWithTheFirstSuccess(t *testing.T) {
 	}
 }
 
-func TestFailFastGivesUpOnAControlPlaneThatIsDown(t *testing.T) {
-	f := &flaky{fail: func(*http.Request) (*http.Response, error) { return nil, errors.New("connection refused") }}
-	f.times.Store(100)
-	cause := errors.New("no quorum")
-	c, err := client.New(client.Config{URL: "https://127.0.0.1", Token: "rdt_x", Transport: f, FailFast: true, GiveUp: func(context.Context) error { return cause }})
-	if err != nil {
-		t.Fatal(err)
-	}
-	if _, err := c.Hosts(t.Context()); !errors.Is(err, cause) || f.seen.Load() != 1 {
-		t.Errorf("after %d tries: %v", f.seen.Load(), err)
+func TestFailFastAsksForTheCause(t *testing.T) {
+	for name, fail := range map[string]func(*http.Request) (*http.Response, error){
+		"the control plane is down": func(*http.Request) (*http.Response, error) { return nil, errors.New("connection refused") },
+		"it cannot check the token": func(*http.Request) (*http.Response, error) {
+			problem := fmt.Sprintf(`{"type":%q,"status":503,"health":{"state":"critical"}}`, wire.ProblemUnavailable)
+			return &http.Response{StatusCode: 503, Header: http.Header{"Content-Type": {"application/problem+json"}}, Body: body(problem)}, nil
+		},
+	} {
+		f := &flaky{fail: fail}
+		f.times.Store(100)
+		cause := errors.New("no quorum")
+		c, err := client.New(client.Config{URL: "https://127.0.0.1", Token: "rdt_x", Transport: f, FailFast: true, GiveUp: func(context.Context) error { return cause }})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if _, err := c.Hosts(t.Context()); !errors.Is(err, cause) || f.seen.Load() != 1 {
+			t.Errorf("%s: after %d tries: %v", name, f.seen.Load(), err)
+		}
 	}
 }
