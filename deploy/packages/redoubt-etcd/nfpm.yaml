@@ -11,6 +11,7 @@ contents:
   - {src: sysusers.conf, dst: /usr/lib/sysusers.d/redoubt-etcd.conf}
   - {src: tmpfiles.conf, dst: /usr/lib/tmpfiles.d/redoubt-etcd.conf}
   - {src: env, dst: /etc/redoubt-etcd/env, type: config|noreplace}
+  - {src: needrestart.conf, dst: /etc/needrestart/conf.d/redoubt-etcd.conf, type: config|noreplace}
   - {dst: /usr/share/doc/redoubt-etcd, type: dir}
   - {src: share/docs/operating/by-hand.md, dst: /usr/share/doc/redoubt-etcd/by-hand.md}
   - {src: programs/NOTICES, dst: /usr/share/doc/redoubt-etcd/NOTICES, file_info: {mode: 0o644}}

@@ -15,6 +15,7 @@ contents:
   - {src: agent.yaml, dst: /etc/redoubt/agent.yaml, type: config|noreplace}
   - {src: control.yaml, dst: /etc/redoubt/control.yaml, type: config|noreplace}
   - {src: mirror.yaml, dst: /etc/redoubt/mirror.yaml, type: config|noreplace}
+  - {src: needrestart.conf, dst: /etc/needrestart/conf.d/redoubt.conf, type: config|noreplace}
   - {src: share/bash, dst: /usr/share/bash-completion/completions/redoubt}
   - {src: share/fish, dst: /usr/share/fish/vendor_completions.d/redoubt.fish}
   - {src: share/zsh, dst: /usr/share/zsh/vendor-completions/_redoubt, packager: deb}

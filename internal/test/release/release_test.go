@@ -160,6 +160,25 @@ func files(t *testing.T, r release) {
 	if said := run(t, testenv.Tool(t, "systemd-analyze"), "verify", "--root", root, etcdUnit, controlUnit, agentUnit, "redoubt-server.service", "redoubt-shutdown.service", "redoubt-mirror.service", "redoubt-node@n.service"); strings.Contains(said, "redoubt") {
 		t.Errorf("systemd says of the units:\n%s", said)
 	}
+
+	needrestartSkips(t, root+"/etc/needrestart/conf.d/redoubt.conf",
+		"redoubt-server.service", "redoubt-sidecar-shop.service", controlUnit, agentUnit, "redoubt-mirror.service", "redoubt-node@n.service")
+	needrestartSkips(t, root+"/etc/needrestart/conf.d/redoubt-etcd.conf", etcdUnit)
+}
+
+// needrestartSkips evaluates a file as needrestart does. It must exempt the units and no others, and keep earlier exemptions.
+func needrestartSkips(t *testing.T, file string, units ...string) {
+	const restarted = `my %nrconf = (override_rc => {qr(^dbus) => 0});
+		eval do { local(@ARGV, $/) = shift; <> };
+		die $@ if $@;
+		for my $unit (@ARGV) {
+			my ($match) = grep { $unit =~ /$_/ } keys %{$nrconf{override_rc}};
+			print "$unit\n" if !defined $match || $nrconf{override_rc}{$match};
+		}`
+	got := run(t, append([]string{"perl", "-Mstrict", "-e", restarted, file, "dbus.service", "cron.service"}, units...)...)
+	if strings.TrimSpace(got) != "cron.service" {
+		t.Errorf("with %s, needrestart restarts:\n%s", file, got)
+	}
 }
 
 // image runs a node as the image says. Only with -whole is that in a container, which needs root.
