@@ -183,23 +183,33 @@ func (in *Installation) exclusively(ctx context.Context, purpose, name string, c
 // the quorum, or if the server would not start with its files.
 func (in *Installation) Restart(ctx context.Context, name string) (status roster.Status, err error) {
 	err = in.exclusively(ctx, "the restart", name, roster.Survey.CheckRestart, func(s roster.Survey, m roster.Machine) (err error) {
-		if !s.Up(m) {
-			return fmt.Errorf("server %s does not answer: run `systemctl restart redoubt-server` on that machine", name)
-		}
-		if !checksChanges(s, m) {
-			in.report("server " + name + " runs an earlier version, which does not check its files before a restart")
-		}
-		if err := in.requestRestart(ctx, m, s.Statuses[m.ID]); roster.IsRefusal(err) {
-			return fmt.Errorf("server %s keeps running, because %w", name, err)
-		} else if err != nil {
-			return err
-		}
-		if status, err = in.await(ctx, m, s.Statuses[m.ID].Started); err != nil {
-			return fmt.Errorf("%w\nIts log says why: run `journalctl -u redoubt-server` on %s", err, name)
-		}
-		return nil
+		status, err = in.restartLocked(ctx, s, m)
+		return err
 	})
 	return status, err
+}
+
+// restartLocked is Restart for a caller that holds the roster's lock, and has checked the quorum.
+func (in *Installation) restartLocked(ctx context.Context, s roster.Survey, m roster.Machine) (status roster.Status, err error) {
+	if !s.Up(m) {
+		return status, fmt.Errorf("server %s does not answer: run `systemctl restart redoubt-server` on that machine", m.Name)
+	}
+	if !checksChanges(s, m) {
+		in.report("server " + m.Name + " runs an earlier version, which does not check its files before a restart")
+	}
+
+	err = in.requestRestart(ctx, m, s.Statuses[m.ID])
+	if roster.IsRefusal(err) {
+		return status, fmt.Errorf("server %s keeps running, because %w", m.Name, err)
+	} else if err != nil {
+		return status, err
+	}
+
+	status, err = in.await(ctx, m, s.Statuses[m.ID].Started)
+	if err != nil {
+		return status, fmt.Errorf("%w\nIts log says why: run `journalctl -u redoubt-server` on %s", err, m.Name)
+	}
+	return status, nil
 }
 
 // Renew replaces a server's certificates, and returns when the new ones expire.

@@ -42,6 +42,7 @@ var Commands = struct {
 		"server check-bucket": startedByServer,
 		"server check-start":  startedByServer,
 		"server etcd":         startedByServer,
+		"server upgrade":      "it needs a second version, which TestRollingUpgradeFromPrevious has",
 		"snapshot automatic":  "only a node starts it",
 		"restore-job":         "the control plane starts it in the action undo",
 		"dev":                 "it has its own etcd and bucket",

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -23,7 +24,7 @@ import (
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 )
 
-// Three machines of the previous release are upgraded one at a time under load. Meanwhile their etcd members,
+// Three machines of the previous release are upgraded under load, by a command that is interrupted once. Meanwhile their etcd members,
 // control planes, agents and nodes run different versions. After a snapshot and a cold start, one command takes the
 // cluster back, which stops the rollout.
 func TestRollingUpgradeFromPrevious(t *testing.T) {
@@ -62,17 +63,35 @@ func upgradeAndRollBack(t *testing.T, from release) {
 	w.level = from.level
 	old := a.shop().EngineVersion
 
-	for _, m := range []*machine{a, b, c} {
-		step("upgrade " + m.Name)
-		w.awaitWrites(m)
-		must(t, w.nodesRun(w.discover(m), old, previous))
-		m.Install(current)
-		contains(t, m.Run(0, "server", "restart"), version)
-		m.AwaitServers("Redundant", voters...)
-		if m == a { // so an older control plane leads
-			a.Run(0, "cluster", "update", "shop", "--upgrade-policy", "pinned", "--wait")
-		}
+	step("a server lacks the new package")
+	a.Install(current)
+	b.Install(current)
+	if from.level > level.Automatic { // an older server cannot be asked
+		contains(t, a.Run(1, "server", "upgrade"), "nothing was restarted: server c has an earlier release installed")
 	}
+	c.Install(current)
+	contains(t, a.Run(0, "server", "upgrade", "--dry-run"), "Servers restart into "+version, "nothing was changed")
+	if listed := a.Run(0, "server", "ls"); strings.Contains(listed, version) {
+		t.Fatalf("a server has restarted:\n%s", listed)
+	}
+
+	step("the upgrade is interrupted after the first server")
+	w.awaitWrites(a)
+	first := interruptUpgrade(a, b, c)
+	first.Run(0, "cluster", "update", "shop", "--upgrade-policy", "pinned", "--wait") // while an older control plane leads
+	w.awaitWrites(a)
+	must(t, w.nodesRun(w.discover(a), old, previous))
+
+	step("the repeated command upgrades the others")
+	printed := a.Run(0, "server", "upgrade")
+	t.Log(printed)
+	contains(t, printed, "(3 of 3)", "All servers run Redoubt "+version)
+	if strings.Contains(printed, "Restarting server "+first.Name) {
+		t.Errorf("server %s has restarted again", first.Name)
+	}
+	contains(t, a.Run(0, "server", "upgrade"), "No server needs a restart")
+	a.AwaitServers("Redundant", voters...)
+	w.awaitWrites(a)
 	a.AwaitOutput("cluster show shop", "pinned")
 	must(t, w.nodesRun(w.discover(a), old, previous))
 
@@ -117,6 +136,23 @@ func upgradeAndRollBack(t *testing.T, from release) {
 	contains(t, a.Run(0, "cluster", "show", "shop"), "from "+version)
 	a.AwaitOutput("server ls", "cluster shop was rolled back")
 	w.verify()
+}
+
+// interruptUpgrade runs the upgrade on the first machine until one server has the new version, and returns that server.
+func interruptUpgrade(all ...*machine) *machine {
+	t := all[0].t
+	command := testenv.Start(t, all[0].Command("server", "upgrade"))
+	var upgraded []string
+	must(t, command.Ready(patience, func(context.Context) error {
+		upgraded = regexp.MustCompile(`Server (\w+) runs v`).FindStringSubmatch(command.Log())
+		if upgraded == nil {
+			return errors.New("no server is upgraded yet")
+		}
+		return nil
+	}))
+	command.Interrupt(patience)
+	t.Log(command.Log())
+	return all[slices.IndexFunc(all, func(m *machine) bool { return m.Name == upgraded[1] })]
 }
 
 // newSettings returns YAML lines with the defaults of the node's settings that a program lacks.

@@ -16,6 +16,7 @@ import (
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/usage"
 	"github.com/redoubtdb/redoubt/control/fleet"
 	"github.com/redoubtdb/redoubt/internal/server/setup"
+	"github.com/redoubtdb/redoubt/node"
 )
 
 func newCheckStart() *cobra.Command {
@@ -30,6 +31,9 @@ server's files yourself, use "redoubt server restart --dry-run".
 			var c setup.StartCheck
 			if err := json.NewDecoder(cmd.InOrStdin()).Decode(&c); err != nil {
 				return usage.Errorf(cmd, "stdin: %w", err)
+			}
+			if c.AsksForVersion() {
+				return output.JSON(cmd.OutOrStdout(), setup.VersionVerdict(node.Version()))
 			}
 			c.Args = flags.NormalizeArgs(cmd.Root(), c.Args)
 			var verdict setup.StartVerdict

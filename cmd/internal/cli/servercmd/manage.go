@@ -164,9 +164,8 @@ but a sole voter may restart.
 Before anything stops, the installed program checks the server's configuration file and
 those of its control plane, agent and nodes. After a mistake, the server keeps running.
 
-To upgrade, install the new version and restart, one server at a time. A new version
-also restarts the server's relay, whose clients reconnect. Once all servers run it,
-every cluster gets a rolling upgrade.`,
+If a new version is installed, the server's relay restarts too, and its clients
+reconnect. To restart all servers on a new version, use "redoubt server upgrade".`,
 		Example: "  redoubt server restart\n  redoubt server restart db-2",
 	}
 	dryRun := cmd.Flags().Bool("dry-run", false, "only check the quorum, the installed program and the configuration files")
