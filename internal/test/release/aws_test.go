@@ -94,9 +94,7 @@ func (c *cloud) loseFoundersVolume(t *testing.T) {
 func (c *cloud) upgradePackage(t *testing.T) {
 	c.publish(t, "1.10.0", "rpm")
 	c.setPackage(t, c.version)
-	for _, h := range c.hosts {
-		c.follow(t, packageSection, prompts{"a": h})
-	}
+	c.follow(t, packageSection, c.all())
 	c.awaitHealthy(t)
 	c.setPackage(t, firstPackage)
 	c.hosts[1].shutDown(t)

@@ -210,9 +210,7 @@ func presentedSerial(ctx context.Context, address string) (string, error) {
 
 func (in *installation) upgrade(t *testing.T) {
 	in.publish(t, "1.10.0", "deb")
-	for _, h := range in.hosts {
-		in.follow(t, upgradeSection, prompts{"a": h})
-	}
+	contains(t, in.follow(t, upgradeSection, in.all()), "All servers run Redoubt v"+in.version)
 }
 
 // loseEtcd deletes the data of all members. They are paused first, so that none can be restored from another.

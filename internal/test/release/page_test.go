@@ -67,21 +67,30 @@ const (
 	recoverSection = "recover-etcd.md"
 )
 
-// guideSteps says how the commands begin that TestThreeHosts takes from each guide.
+// guideSteps says how the commands begin that TestThreeHosts takes from each guide. One that ends in a newline is complete.
 var guideSteps = map[string][]string{
-	upgradeSection: {"apt-get ", "redoubt server restart"},
+	upgradeSection: {"apt-get ", "redoubt server upgrade --dry-run", "redoubt server upgrade\n"},
 	recoverSection: {"redoubt recover --all --dry-run", "redoubt recover --all --yes"},
 }
 
-// guideCommands returns the first command of a guide for each of its steps, to be run on server a.
+// guideCommands returns the first command of a guide for each of its steps, to be run on server a. Packages are installed on all.
 func guideCommands(t *testing.T, guide string) (commands []pageCommand) {
 	page := read(t, filepath.Join(testenv.Root(t), "docs", "guides", guide))
 	for _, step := range guideSteps[guide] {
-		m := regexp.MustCompile(`(?m)^(?:\$ )?(` + regexp.QuoteMeta(step) + `[^#\n]*)`).FindStringSubmatch(page)
+		begin, whole := strings.CutSuffix(step, "\n")
+		rest := `[^#\n]*)`
+		if whole {
+			rest = `)$`
+		}
+		m := regexp.MustCompile(`(?m)^(?:\$ )?(` + regexp.QuoteMeta(begin) + rest).FindStringSubmatch(page)
 		if m == nil {
 			t.Fatalf("%s has no command that begins with %q", guide, step)
 		}
-		commands = append(commands, pageCommand{guide, "a", strings.TrimSpace(m[1])})
+		prompt := "a"
+		if strings.HasPrefix(step, "apt-get ") {
+			prompt = "all"
+		}
+		commands = append(commands, pageCommand{guide, prompt, strings.TrimSpace(m[1])})
 	}
 	return commands
 }

@@ -89,7 +89,7 @@ func TestGuidesToServers(t *testing.T) {
 	g.follow("recover-etcd.md", nil)
 	app.writeAt(t, *app.options)
 
-	g.follow("upgrade.md", map[string]func(){"Upgrade each server": func() {
+	g.follow("upgrade.md", map[string]func(){"Install the package": func() {
 		for _, m := range s.machines {
 			m.Install(next)
 		}

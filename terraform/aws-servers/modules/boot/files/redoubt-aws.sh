@@ -191,7 +191,7 @@ main() {
 	rebuild) rebuild ;;
 	install)
 		install_package
-		echo "Installed Redoubt $(version). To start it, run \`redoubt server restart\`."
+		echo "Installed Redoubt $(version). Once all servers have it, run \`redoubt server upgrade\`."
 		;;
 	publish-login)
 		publish_login
