@@ -13,14 +13,15 @@ import (
 func newUpgrade() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "upgrade", Short: "Restart all servers on the new version, one at a time", Args: usage.NoArgs,
-		Long: `Restarts every server that does not run this program's version yet. Install the package on
-all servers first. Nothing restarts unless every server is ready, has this version
+		Long: `Restarts every server that does not run this program's version yet. Install the package
+on all servers first. Nothing restarts unless every server is ready, has this version
 installed and would start with its files, and health is not critical.
 
-Servers without a vote restart first, and etcd's leader last. Each hands over its primaries,
-and restarts its relay, whose clients reconnect. After each restart, the command waits up
-to three minutes until redundancy is as it was before. It stops at the first problem.
-After a problem or an interruption, repeat it: upgraded servers do not restart again.
+Servers without a vote restart first, and etcd's leader last. Each hands over its
+primaries, and restarts its relay, whose clients reconnect. After each restart, the
+command waits up to three minutes until redundancy is as it was before. It stops at the
+first problem. After a problem or an interruption, repeat it: upgraded servers do not
+restart again.
 
 Once all servers run the new version, every cluster that is not pinned gets a rolling
 upgrade. The command does not wait for that.`,
