@@ -19,7 +19,7 @@ import (
 // that versions differ, do not stop an upgrade.
 var redundancyCodes = []string{
 	condition.NotRedundant, condition.VoterDown, condition.AgentDown, condition.NoControlPlane, condition.NoPrimary, condition.SlotsUnserved,
-	condition.ReplicaBehind, condition.EndpointDown, condition.PrimaryUnreachable, condition.BucketUnreachable,
+	condition.ReplicaBehind, condition.EndpointDown, condition.PrimaryUnreachable, condition.BucketUnreachable, condition.NodePortsFiltered,
 }
 
 // upgradeStep is the latest restart of an upgrade. It is kept in etcd, so that a repeated command waits for the same
