@@ -16,6 +16,13 @@ import (
 // SilentFirst is a little more than the system's resolver waits by default for a silent server, before it asks the next.
 const SilentFirst = 5*time.Second + 100*time.Millisecond
 
+// Package net creates the locks of its configuration at the first lookup. If that ran in another test's virtual time,
+// a lookup in real time would crash the process.
+func init() {
+	offline := &net.Resolver{PreferGo: true, Dial: func(context.Context, string, string) (net.Conn, error) { return nil, net.ErrClosed }}
+	_, _ = offline.LookupHost(context.Background(), "first.test") // it fails, without a request
+}
+
 // Slow returns the LookupHost of a resolver to which every name is 127.0.0.1, after a delay. It asks no other server.
 func Slow(t *testing.T, delay time.Duration) func(ctx context.Context, host string) ([]string, error) {
 	t.Helper()
