@@ -2,6 +2,7 @@ package health
 
 import (
 	"context"
+	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -85,7 +86,7 @@ func (s subject) reviewUsers(c Cluster, users userrules.Users) {
 }
 
 func (s subject) checkLogins(c Cluster) {
-	advice := "Add the application's user with `redoubt acl update " + c.Spec.ACLName + " --add-user NAME`, and check that its access string begins with on."
+	advice := fmt.Sprintf("Add the application's user with `redoubt acl update %s --add-user NAME`, and check that its access string begins with on.", c.Spec.ACLName)
 	switch r := c.Status.Region; {
 	case c.Spec.Drill, r != nil && r.Role == spec.RoleStandby: // their users are their source's
 	case c.inheritsUsers() && allOff(c.Users):
