@@ -116,8 +116,8 @@ func TestDetourShortensTheWait(t *testing.T) {
 	}{
 		"an idle connection":        {"", "", 2 * time.Second, 2 * time.Second},
 		"a request that was held":   {"", "INCR n\r\n", 2 * time.Second, 2 * time.Second},
-		"a request that may run":    {"INCR n\r\n", "", 2 * time.Second, shortPatience},
-		"a late detour":             {"INCR n\r\n", "", 17 * time.Second, 17 * time.Second},
+		"a request that may run":    {"INCR n\r\n", "", 2 * time.Second, Patience},
+		"a late detour":             {"", "", 17 * time.Second, 17 * time.Second},
 		"no other relay gets to it": {"", "", time.Hour, Patience},
 	} {
 		bubble.Test(t, func(t *testing.T) {

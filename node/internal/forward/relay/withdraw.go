@@ -44,17 +44,17 @@ func (r *Relay) reachUnlessWithdrawn(ctx context.Context, c *Client) (dialed, er
 // withPatience limits the wait of an established connection that has had no primary since some time. While the port is
 // withdrawn or a detour works, the client would be served if it connected again, so the wait is short.
 //
-// A detour ends it at once, unless the connection has requests in doubt. Only a resumption can tell their outcome, and
-// the servers may be about to move the primary.
+// A detour ends it at once, but does not shorten it for a connection with requests in doubt. The primary still runs them,
+// so a blocked pop takes a job, which only a resumption can deliver.
 func (r *Relay) withPatience(ctx context.Context, since time.Time, inDoubt bool) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithDeadline(ctx, since.Add(Patience))
 	atLeast, awaitAlternative := shortPatience, r.cfg.AwaitDetour
 	switch {
 	case r.gate != nil:
 		awaitAlternative = r.gate.awaitWithdrawal
-	case awaitAlternative == nil:
+	case awaitAlternative == nil, inDoubt:
 		return ctx, cancel
-	case !inDoubt:
+	default:
 		atLeast = 0
 	}
 
