@@ -136,6 +136,10 @@ func (d *decider) servesSince() time.Time {
 
 // reached reports whether the hosts reach the nodes: a firewall may be between them.
 func (d *decider) reached() bool {
+	// A filter in front of one host is that host's fault, and primaries avoid it. A node's own address would not follow them.
+	if d.hasFilteredNode() {
+		return slices.ContainsFunc(d.in.Relays, func(r etcdfence.NodeInfo) bool { return r.Relayed })
+	}
 	return len(d.in.Relays) > 0 && !slices.ContainsFunc(d.in.Relays, func(r etcdfence.NodeInfo) bool { return !r.Relayed })
 }
 

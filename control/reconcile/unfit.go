@@ -67,3 +67,11 @@ func (s *shardDecider) relieved(victims []*member) bool {
 func (s *shardDecider) replacesUnfit() bool {
 	return slices.ContainsFunc(s.run, func(m *member) bool { return m.unfit })
 }
+
+// hasFilteredNode reports whether one of the cluster's nodes is on a host to whose ports most servers cannot connect.
+func (d *decider) hasFilteredNode() bool {
+	return slices.ContainsFunc(d.in.Assigned, func(a Assigned) bool {
+		h := d.hosts[a.Host]
+		return a.Cluster == d.in.Cluster.Name && h != nil && h.Unfit != nil && h.Unfit.Unreachable != ""
+	})
+}

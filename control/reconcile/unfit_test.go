@@ -81,3 +81,20 @@ func TestUnfitReplicaStaysWhileItsReplacementIsFiltered(t *testing.T) {
 		}
 	})
 }
+
+func TestNewClusterGetsItsEndpointDespiteAnUnfitHost(t *testing.T) {
+	held := func(in *Input) {
+		in.HoldsEndpoints = true
+		in.Endpoints = map[string]fleet.Endpoint{"shop": {PrimaryPort: 6399, ReaderPort: 6398}}
+		in.Relays = []etcdfence.NodeInfo{{ID: "a1"}, {ID: "b1", Relayed: true}}
+		for i := range in.Hosts {
+			in.Hosts[i].FirstEndpointPort, in.Hosts[i].LastEndpointPort = 6379, 6399
+		}
+	}
+	if got := Decide(scene(1, only("a1", "b1"), held)).Status.ClusterEndpoint.Port; got == 6399 {
+		t.Errorf("without a known cause, clients are told the port %d, which leads nowhere on a1", got)
+	}
+	if got := Decide(scene(1, only("a1", "b1"), held, unfit("b1"))).Status.ClusterEndpoint.Port; got != 6399 {
+		t.Errorf("clients are told the port %d", got)
+	}
+}
