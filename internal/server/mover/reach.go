@@ -47,11 +47,11 @@ func pollWitnesses(ctx context.Context, machines []roster.Machine, port string, 
 		worstCase = append(worstCase, reportOf(m, rolemove.Fails))
 		asking.Go(func() { answers <- reportOf(m, ask(ctx, m)) })
 	}
-	for left := len(machines); left > 0 && rolemove.Unreachable(worstCase, port) != ""; left-- {
+	for left := len(machines); left > 0 && rolemove.UnreachableSuccessor(worstCase, port) != ""; left-- {
 		answer := <-answers
 		worstCase[slices.IndexFunc(worstCase, func(r rolemove.Report) bool { return r.Machine == answer.Machine })] = answer
 	}
-	return rolemove.Unreachable(worstCase, port)
+	return rolemove.UnreachableSuccessor(worstCase, port)
 }
 
 // answerReach handles peer.Reach. Unlike a trial, it ends with the first connection.

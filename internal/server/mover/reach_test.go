@@ -14,7 +14,7 @@ func TestMostWitnessesMakeAPortUnreachable(t *testing.T) {
 	// One character per machine: it connects (+), fails (-) or is silent (?).
 	for answers, want := range map[string]string{
 		"+++": "", "++?": "", "++-": "", "-": "", "+-": "", "++--": "", "-??": "",
-		"+--": "b and c cannot connect to x:1", "-?-": "a and c cannot connect to x:1",
+		"+--": "b and c cannot connect to x:1", "-?-": "a and c cannot connect to x:1", "+?-": "c cannot connect to x:1",
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			var machines []roster.Machine

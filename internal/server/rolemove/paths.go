@@ -36,12 +36,27 @@ func LostBucket(machine, other Report) string {
 	return fmt.Sprintf("%s cannot read the bucket, but %s can", machine.Machine, other.Machine)
 }
 
-// Unreachable returns the evidence that two machines cannot connect to a port, and that they outnumber those that can.
-func Unreachable(reports []Report, port string) string {
+// UnreachableSuccessor is Unreachable before a planned failover, where a refusal does no harm. A machine reaches its own
+// ports through any filter. So if all others that answer fail, one of them is enough, as it must be with two left.
+func UnreachableSuccessor(reports []Report, port string) string {
+	by := byResult(reports, port)
+	if len(reports) > 2 && len(by[Works]) == 1 && len(by[Fails]) == 1 {
+		return fmt.Sprintf("%s cannot connect to %s", by[Fails][0], port)
+	}
+	return Unreachable(reports, port)
+}
+
+func byResult(reports []Report, port string) map[Result][]string {
 	by := map[Result][]string{}
 	for _, r := range reports {
 		by[r.Ports[port]] = append(by[r.Ports[port]], r.Machine)
 	}
+	return by
+}
+
+// Unreachable returns the evidence that two machines cannot connect to a port, and that they outnumber those that can.
+func Unreachable(reports []Report, port string) string {
+	by := byResult(reports, port)
 	if len(by[Fails]) < witnesses || len(by[Fails]) <= len(by[Works]) {
 		return ""
 	}

@@ -193,7 +193,7 @@ func (w *world) reconcilerInput(from int) reconcile.Input {
 		in.Assigned = append(in.Assigned, assigned)
 		if w.isRegistered(n) {
 			in.Nodes = append(in.Nodes, w.registration(n))
-			in.Unreachable[n.Node] = rolemove.Unreachable(reports, n.address)
+			in.Unreachable[n.Node] = rolemove.UnreachableSuccessor(reports, n.address)
 			in.Reached[n.Node] = in.Unreachable[n.Node] == ""
 		}
 	}
