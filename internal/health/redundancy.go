@@ -98,7 +98,7 @@ func (f *Fleet) fragility(c Cluster, shard admin.ShardStatus) string {
 		switch {
 		case p.Shard != shard.Shard || !loaded:
 		case mark != nil:
-			obstacles = append(obstacles, mark.Reason())
+			obstacles = append(obstacles, fmt.Sprintf("%s is unfit (%s)", p.Machine, mark.Reason()))
 		default:
 			fit[p.Machine] = true
 		}

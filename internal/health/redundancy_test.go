@@ -36,7 +36,7 @@ func TestFragility(t *testing.T) {
 		want   string
 	}{
 		"healthy":           {func(*fixture) {}, ""},
-		"an unfit replica":  {markA(spec.Unfitness{NoBucket: "a has no bucket"}), "depends on one server, because a has no bucket"},
+		"an unfit replica":  {markA(spec.Unfitness{NoBucket: "a has no bucket"}), "depends on one server, because a is unfit (a has no bucket)"},
 		"it loads":          {func(f *fixture) { f.replica.Role = "loading" }, "no loaded replica"},
 		"it is quarantined": {func(f *fixture) { f.replica.Repair.Quarantine = "x" }, "no loaded replica"},
 		"on one machine":    {func(f *fixture) { f.cluster.Processes[1].Machine = "b" }, "no loaded replica"},

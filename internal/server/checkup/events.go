@@ -53,7 +53,7 @@ func (o *outage) observe(self string, h wire.Health) []wire.Event {
 			o.since = h.Checked
 		}
 		for _, c := range h.Conditions {
-			if c.Code == condition.MachineDown && !slices.Contains(o.silent, c.Machine) {
+			if c.Code == condition.MachineDown && c.Machine != self && !slices.Contains(o.silent, c.Machine) {
 				o.silent = append(o.silent, c.Machine)
 			}
 		}

@@ -93,10 +93,14 @@ prints the API's representation.
 }
 
 func printHost(w io.Writer, h *fleet.Host) error {
+	var unfit string
+	if h.Unfit != nil {
+		unfit = h.Unfit.Reason()
+	}
 	return output.Details(w, [][2]string{
 		{"host", h.ID}, {"zone", h.AZ}, {"address", h.Address}, {"memory", h.Memory.Human()},
 		{"ports", fmt.Sprintf("%d-%d", h.FirstPort, h.LastPort)}, {"engines", strings.Join(h.Engines, ", ")},
-		{"agent", h.Agent}, {"started", output.Time(h.Started)}, {"state", hostState(*h)},
+		{"agent", h.Agent}, {"started", output.Time(h.Started)}, {"state", hostState(*h)}, {"unfit for nodes", unfit},
 	})
 }
 
