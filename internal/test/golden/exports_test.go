@@ -106,9 +106,16 @@ var innerPackages = map[string]string{
 	module + "/internal/testenv":       module + "/internal/test/testenv",
 	module + "/internal/tlsfiles":      module + "/internal/crypto/tlsfiles",
 
-	module + "/internal/app/controlstate": module + "/internal/control/controlstate",
-	module + "/node/internal/admin":       module + "/node/internal/ops/admin",
-	module + "/node/internal/channel":     module + "/node/internal/forward/channel",
+	module + "/internal/app/controlstate":          module + "/internal/control/controlstate",
+	module + "/internal/app/changes":               module + "/internal/jobs/changes",
+	module + "/internal/app/recovery/controlstate": module + "/internal/control/controlstate",
+	module + "/internal/crypto/keywrap":            module + "/internal/control/keywrap",
+	module + "/internal/storage/leftout":           module + "/internal/dataset/leftout",
+	module + "/internal/storage/logread":           module + "/internal/history/logread",
+	module + "/internal/storage/sourceindex":       module + "/internal/dataset/sourceindex",
+
+	module + "/node/internal/admin":   module + "/node/internal/ops/admin",
+	module + "/node/internal/channel": module + "/node/internal/forward/channel",
 }
 
 // innerMoves finds the types that have moved with an internal package and still have
