@@ -35,6 +35,7 @@ func TestAllListsEveryVariantOnce(t *testing.T) {
 
 // A variant that no guard asks for would be found out by nothing.
 func TestEveryVariantIsAskedFor(t *testing.T) {
+	guarded := []string{"slot", "storage", "region", "history", "dataset", "bucket"} // of the folders in internal
 	asked := map[string]bool{}
 	root := testenv.Root(t)
 	err := filepath.WalkDir(root, func(path string, d fs.DirEntry, err error) error {
@@ -42,7 +43,7 @@ func TestEveryVariantIsAskedFor(t *testing.T) {
 		case err != nil:
 			return err
 		case d.IsDir() && strings.HasPrefix(d.Name(), ".") && path != root,
-			d.IsDir() && filepath.Dir(path) == filepath.Join(root, "internal") && d.Name() != "slot" && d.Name() != "storage":
+			d.IsDir() && filepath.Dir(path) == filepath.Join(root, "internal") && !slices.Contains(guarded, d.Name()):
 			return fs.SkipDir
 		case !strings.HasSuffix(path, ".go") || strings.HasSuffix(path, "_test.go"):
 			return nil
