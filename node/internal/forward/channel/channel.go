@@ -323,7 +323,7 @@ func Answer(nc net.Conn, refused string) error {
 	return err
 }
 
-// ReadLine reads no byte more than the line: what follows is somebody else's.
+// ReadLine reads one line without reading ahead, because the caller continues with another protocol.
 func ReadLine(nc net.Conn, limit int) (string, error) {
 	if st, ok := nc.(interface{ LineLength() int }); ok {
 		if n := st.LineLength(); 0 < n && n <= limit {
