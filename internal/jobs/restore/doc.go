@@ -32,7 +32,8 @@
 // the primary then writes the batch, except for keys that changed while it watched. So the log covers what
 // came before, across any failover, and the primary covers the rest, atomically with the write.
 //
-// Each key appears whole. One that does not fit in a request is built under StagingPrefix and then renamed.
+// Each key appears whole. A large one is built in pieces under StagingPrefix and then renamed, so that other writes
+// need not wait for it.
 //
 // The shard stores the basis and the number of finished steps, in the same unit as their keys. It has at
 // most one unfinished restore, and remembers the last one.

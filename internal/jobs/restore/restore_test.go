@@ -147,12 +147,9 @@ func TestVeryLargeKeysAppearWhole(t *testing.T) {
 	inShard(t, func(t *testing.T, s *shard) {
 		var fill []string
 		for i := range 24 {
-			var text strings.Builder
-			for text.Len() < 50<<10 {
-				text.WriteString(rand.Text())
-			}
+			text := randomText(50 << 10)
 			for _, c := range []string{"RPUSH list %[2]s", "SADD set %[2]s", "ZADD zset %d.1 %s", "HSET hash f%d %s", "XADD stream %d-1 f %s"} {
-				fill = append(fill, fmt.Sprintf(c, i, &text))
+				fill = append(fill, fmt.Sprintf(c, i, text))
 			}
 		}
 		s.do(append(fill, "EXPIRE set 1000", "HEXPIRE hash 1000 FIELDS 1 f3", "XGROUP CREATE stream g 0", "XREADGROUP GROUP g c COUNT 2 STREAMS stream >", "XDEL stream 0-1")...)
@@ -192,6 +189,71 @@ func TestVeryLargeKeysAppearWhole(t *testing.T) {
 			t.Errorf("renamed to %q", writes)
 		}
 	})
+}
+
+// A large value would otherwise be one entry, which all later writes wait for.
+func TestLargeValuesAreLoggedInPiecesIfTheyFit(t *testing.T) {
+	for name, c := range map[string]struct {
+		maxmemory string
+		inPieces  bool
+	}{
+		"room for both values": {"0", true},
+		"room for one value":   {"5mb", false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inShard(t, func(t *testing.T, s *shard) {
+				fill := func() {
+					for range 60 {
+						s.do("RPUSH list " + randomText(50<<10))
+					}
+				}
+				fill()
+				all := func(uint64, int) bool { return true }
+				want := replay(t, s.entries(), all).Digest()
+				s.do("FLUSHALL")
+				fill()
+				s.do("CONFIG SET maxmemory " + c.maxmemory)
+
+				s.stageFrom = 1 << 20
+				result := s.restore(Request{BeforeFlush: true, Mode: Exact})
+				entries := s.entries()
+				if result.Overwritten != 1 || replay(t, entries, all).Digest() != want {
+					t.Fatalf("the data differs after %+v", result)
+				}
+				longest := 0
+				eachUnit(t, entries[result.Basis.Position:], func(u unit) {
+					for _, f := range u.effects {
+						longest = max(longest, len(slices.Concat(f.Args...)))
+					}
+				})
+				if inPieces := longest < s.stageFrom; inPieces != c.inPieces {
+					t.Errorf("the longest effect has %d bytes", longest)
+				}
+			})
+		})
+	}
+}
+
+// A compressed dump can fit in a request although one of its elements does not.
+func TestLargeValueWithALongElement(t *testing.T) {
+	inShard(t, func(t *testing.T, s *shard) {
+		s.do("RPUSH list "+randomText(400<<10)+" "+strings.Repeat("x", 2<<20), "FLUSHALL", "CONFIG SET proto-max-bulk-len 1mb")
+		s.stageFrom = 100 << 10
+		if result := s.restore(Request{BeforeFlush: true}); result.Created != 1 {
+			t.Errorf("got %+v", result)
+		}
+		s.expect("LLEN list", "2")
+		s.expect("DBSIZE", "1")
+	})
+}
+
+// randomText cannot be compressed by a dump.
+func randomText(size int) string {
+	var text strings.Builder
+	for text.Len() < size {
+		text.WriteString(rand.Text())
+	}
+	return text.String()
 }
 
 func TestUsersAndImports(t *testing.T) {

@@ -25,6 +25,7 @@ type Restorer struct {
 	shard     int
 	primary   Primary
 	batchKeys int
+	stageFrom int
 	budget    int64
 }
 
@@ -38,7 +39,7 @@ const (
 // Open does no I/O. The cluster needs Etcd and Store, and Keys if its log is encrypted. shard counts only while
 // the cluster is not sharded.
 func Open(c *clusterlog.Cluster, shard int, p Primary) *Restorer {
-	return &Restorer{Hold: defaultHold, cluster: c, shard: shard, primary: p, batchKeys: batchKeys, budget: defaultBudget}
+	return &Restorer{Hold: defaultHold, cluster: c, shard: shard, primary: p, batchKeys: batchKeys, stageFrom: stageFrom, budget: defaultBudget}
 }
 
 // Plan makes the plan for a request. It changes nothing. The caller closes the plan.

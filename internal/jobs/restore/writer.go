@@ -22,13 +22,19 @@ import (
 const (
 	batchKeys  = 512
 	batchBytes = 256 << 10
+	// stageFrom is the size of a dump above which it is sent in pieces if possible. As one entry of the log, it would
+	// delay all later writes for the time of its upload.
+	stageFrom = 8 << 20
 	// maxDump is the largest value that is sent in one piece, if proto-max-bulk-len allows it.
 	maxDump = 256 << 20
 	// stagedAhead is how many bytes of pieces are sent before their replies are read.
 	stagedAhead = 1 << 20
 )
 
-var errOtherShard = errors.New("the primary does not write the log that is being read")
+var (
+	errOtherShard  = errors.New("the primary does not write the log that is being read")
+	errLongElement = errors.New("raise proto-max-bulk-len on the primary")
+)
 
 // writer sends the steps of a part over one connection.
 type writer struct {
@@ -165,20 +171,32 @@ func appendWords(request []byte, words ...string) []byte {
 	return request
 }
 
-// appendStep appends the arguments of a step. It stages a value that is too large for them.
+// appendStep appends the arguments of a step. It stages a large value first.
 func (w *writer) appendStep(request []byte, st step) ([]byte, error) {
 	action := [...]string{create: "CREATE", overwrite: "REPLACE", remove: "DELETE"}[st.action]
-	dump := st.dump
-	if len(dump) > min(w.maxBulk, maxDump) {
-		if err := w.stage(st); err != nil {
-			return nil, err
-		}
-		dump = nil
+	dump, err := w.stageIfLarge(st)
+	if err != nil {
+		return nil, err
 	}
 	request = appendWords(request, action, strconv.Itoa(st.db))
 	request = redcon.AppendBulk(request, st.key)
 	request = redcon.AppendBulkInt(request, st.expireAt)
 	return redcon.AppendBulk(request, dump), nil
+}
+
+// stageIfLarge returns the dump to send with a step, or nil if it has staged the value.
+func (w *writer) stageIfLarge(st step) ([]byte, error) {
+	fitsRequest := len(st.dump) <= min(w.maxBulk, maxDump)
+	if fitsRequest && len(st.dump) <= w.restorer.stageFrom {
+		return st.dump, nil
+	}
+
+	err := w.stage(st)
+	if fitsRequest && (respreply.Code(err) == "OOM" || errors.Is(err, errLongElement)) {
+		// The dump may still succeed: it needs no room next to the old value, and it is compressed.
+		return st.dump, nil
+	}
+	return nil, err
 }
 
 // stage builds a value in the staging key.
@@ -210,7 +228,7 @@ func (w *writer) stage(st step) error {
 		pieces = appendWords(pieces, "LIVERESTORE", "STAGE", w.Summary.Basis.ID, strconv.Itoa(st.db), string(st.key), place, string(args[0]))
 		for _, arg := range args[2:] {
 			if len(arg) > w.maxBulk {
-				return final{fmt.Errorf("key %s has an element of %d bytes: raise proto-max-bulk-len on the primary", shown(0, st.key).Name, len(arg))}
+				return final{fmt.Errorf("key %s has an element of %d bytes: %w", shown(0, st.key).Name, len(arg), errLongElement)}
 			}
 			pieces = redcon.AppendBulk(pieces, arg)
 		}
