@@ -105,7 +105,8 @@ func (r Record) bound() map[string]string {
 // held is a record and the keys in it, the first generation's first. It is not changed.
 type held struct {
 	Record
-	keys [][]byte
+	keys   [][]byte
+	logins [][]byte // see Ring.LoginSecrets
 }
 
 // next makes the generation after h.
@@ -147,5 +148,11 @@ func (r Record) open(ctx context.Context, master *masterkey.Keys) (*held, error)
 	if err != nil || len(earlier) != int(r.Generation-1)*keySize {
 		return nil, fmt.Errorf("%w: %v: cannot decrypt the earlier keys", wal.ErrCorrupt, r)
 	}
-	return &held{r, append(slices.Collect(slices.Chunk(earlier, keySize)), key)}, nil
+
+	h := &held{Record: r, keys: append(slices.Collect(slices.Chunk(earlier, keySize)), key)}
+	// Each new connection needs these several times, so they are derived once.
+	for _, k := range h.keys[max(0, len(h.keys)-2):] {
+		h.logins = slices.Insert(h.logins, 0, r.derive(k, nil, "login proofs"))
+	}
+	return h, nil
 }

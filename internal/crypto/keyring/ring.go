@@ -67,16 +67,14 @@ type Ring struct {
 // Held is the record of the newest generation that is unwrapped; generation 0: none is.
 func (r *Ring) Held() Record { return r.held.Load().Record }
 
-// LoginSecrets derives the secret of login proofs from the newest data key that is held, if any. If that key was
-// created after since, the secret of its predecessor follows.
-func (r *Ring) LoginSecrets(since time.Time) (secrets [][]byte) {
+// LoginSecrets returns the secret of login proofs under the newest data key that is held, if any. If that key was
+// created after since, the secret of its predecessor follows. The caller must not change the result.
+func (r *Ring) LoginSecrets(since time.Time) [][]byte {
 	h := r.held.Load()
-	for _, key := range slices.Backward(h.keys) {
-		if secrets = append(secrets, r.derive(key, nil, "login proofs")); len(secrets) == 2 || !h.Created.After(since) {
-			break
-		}
+	if len(h.logins) > 1 && !h.Created.After(since) {
+		return h.logins[:1]
 	}
-	return secrets
+	return h.logins
 }
 
 func (r *Ring) folder() string { return bucketkeys.DataKeys(r.Shard) }
