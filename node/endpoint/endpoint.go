@@ -268,7 +268,8 @@ func (c *held) setTLS(t *TLS) {
 		c.accepts.Store(c.h.identity.OnEndpoint(nil))
 		return
 	}
-	config := &tls.Config{MinVersion: tls.VersionTLS12}
+	// Small records would only add work to the first replies of each connection.
+	config := &tls.Config{MinVersion: tls.VersionTLS12, DynamicRecordSizingDisabled: true}
 	if t.TLS13 {
 		config.MinVersion = tls.VersionTLS13
 	}

@@ -99,6 +99,9 @@ type Frame struct {
 	Content []byte
 }
 
+// HasReplies reports whether the content is for the client.
+func (f Frame) HasReplies() bool { return f.Kind == Replies || f.Kind == Confirm }
+
 // Reason returns the content of Pin or End.
 func (f Frame) Reason() resume.Reason {
 	if why := resume.Reason(f.Content); why == resume.Ended || slices.Contains(resume.Failures(), why) {
@@ -127,6 +130,27 @@ func ParseFrame(b []byte) (f Frame, n int, _ error) {
 		f.In, f.Content = binary.BigEndian.Uint64(f.Content), f.Content[offsetSize:]
 	}
 	return f, n, nil
+}
+
+// JoinFrames is ParseFrame, but returns consecutive frames of Replies as one, and as a Confirm if that follows them. It
+// appends the replies of either kind to dst, so their Content is the end of joined.
+func JoinFrames(dst, b []byte) (joined []byte, f Frame, n int, err error) {
+	f, n, err = ParseFrame(b)
+	if n == 0 || !f.HasReplies() {
+		return dst, f, n, err
+	}
+
+	joined = append(dst, f.Content...)
+	for f.Kind == Replies {
+		next, size, _ := ParseFrame(b[n:]) // an error recurs in the next call
+		if size == 0 || !next.HasReplies() {
+			break
+		}
+		joined = append(joined, next.Content...)
+		f, n = next, n+size
+	}
+	f.Content = joined[len(dst):]
+	return joined, f, n, nil
 }
 
 // Missing returns how many more bytes are needed, at least, for a frame that ParseFrame has found incomplete.

@@ -19,8 +19,8 @@
 // receive data, the dialer keeps their windows to what each reads in two round trips and 0.5 ms. So a large reply
 // delays others little, and no rate is imposed on it.
 //
-// Writes gather in the link's queue. Once that has 128 KiB, each stream may still have 4 KiB in it, so a small reply
-// never waits for room behind large ones.
+// Writes gather in the link's queue. Once that has 128 KiB, or 512 KiB on a Unix socket, each stream may still have
+// 4 KiB in it, so a small reply never waits for room behind large ones.
 //
 // # Event loops
 //

@@ -11,7 +11,7 @@ import (
 
 const (
 	// loopRead is how much a loop reads from a link in one turn.
-	loopRead = 64 << 10
+	loopRead = 256 << 10
 	// blockingRead is one TLS record.
 	blockingRead = 16 << 10
 )

@@ -58,8 +58,23 @@ type Link struct {
 func New(nc net.Conn, p *poller.Poller, accept func(*Stream)) *Link {
 	l := &Link{nc: nc, accept: accept, streams: map[uint32]*socket{}, wake: make(chan struct{}, 1), done: make(chan struct{})}
 	l.silent = make(chan struct{}, 1)
+	l.queue.size = queueSize
+	if socket := unixSocket(nc); socket != nil {
+		l.queue.size = localQueueSize
+		_ = socket.SetWriteBuffer(localQueueSize) // with a smaller buffer, a batch only takes more writes
+	}
 	l.loop = newLoop(l, p)
 	return l
+}
+
+// unixSocket returns the socket of a link within this machine, and nil for any other.
+func unixSocket(nc net.Conn) *net.UnixConn {
+	r, ok := nc.(rebindable)
+	if !ok {
+		return nil
+	}
+	socket, _ := r.Socket().(*net.UnixConn)
+	return socket
 }
 
 // Run serves the link until it fails or ctx ends, closes it, and returns why. The poller's loop must run until then.

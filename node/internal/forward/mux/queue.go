@@ -6,6 +6,9 @@ const (
 	// queueSize is how much any streams may put into a queue, and ownShare how much each may have there regardless.
 	queueSize = 128 << 10
 	ownShare  = 4 << 10
+	// localQueueSize replaces queueSize within a machine, where a write takes microseconds, and waking the peer for
+	// each small batch costs more than the copy. Such links are few, and their peers have proved a key.
+	localQueueSize = 512 << 10
 	// queueSlack is room for frames that cannot wait, and for the shares of streams that have come and gone.
 	queueSlack = 512 << 10
 )
@@ -15,6 +18,7 @@ var batches = sync.Pool{New: func() any { return new([]byte) }}
 
 // queue is the frames for a link's next write.
 type queue struct {
+	size    int       // queueSize or localQueueSize
 	batch   *[]byte   // nil: it is empty
 	due     bool      // its write is scheduled, or follows the one in progress
 	number  uint64    // of the batch
@@ -41,7 +45,7 @@ func (q *queue) admit(s *socket, n int) int {
 	if s.share.batch != q.number {
 		s.share = share{batch: q.number}
 	}
-	room := max(queueSize-q.len(), ownShare-s.share.bytes, 0)
+	room := max(q.size-q.len(), ownShare-s.share.bytes, 0)
 	if n > room && !s.share.waiting {
 		s.share.waiting, q.waiting = true, append(q.waiting, s)
 	}
@@ -57,7 +61,7 @@ func (q *queue) add(f frame, streams int) bool {
 		q.batch = batches.Get().(*[]byte)
 	}
 	*q.batch, q.streams = f.appendTo(*q.batch), max(q.streams, streams)
-	return q.len() <= queueSize+queueSlack+q.streams*2*ownShare
+	return q.len() <= q.size+queueSlack+q.streams*2*ownShare
 }
 
 // take returns the batch, and begins the next one.
@@ -66,12 +70,12 @@ func (q *queue) take() *[]byte {
 	for _, s := range q.waiting {
 		s.conn.Notify(false, true, false)
 	}
-	*q = queue{number: q.number + 1}
+	*q = queue{size: q.size, number: q.number + 1}
 	return batch
 }
 
 func recycle(batch *[]byte) {
-	if *batch = (*batch)[:0]; cap(*batch) <= 2*queueSize {
+	if *batch = (*batch)[:0]; cap(*batch) <= 2*localQueueSize {
 		batches.Put(batch)
 	}
 }

@@ -22,8 +22,14 @@ import (
 const (
 	// processorsPerLoop is half of the server's ratio, because a forwarded request takes twice the system calls.
 	processorsPerLoop = 4
-	// loopBuffer is how much a loop reads from one connection at a time.
-	loopBuffer = 64 << 10
+	// loopBuffer is how much a loop reads from a socket at a time, and streamBuffer from a stream of a shared link. The
+	// stream's window already bounds the memory for that.
+	loopBuffer   = 64 << 10
+	streamBuffer = 256 << 10
+	// A loop writes its links whenever it has copied flushAfter bytes, so that the nodes work while it serves the other
+	// clients. A short read counts as leastCopy, which is about what its system call costs.
+	flushAfter = 128 << 10
+	leastCopy  = 6 << 10
 )
 
 // loops are a relay's event loops. They start with the first client that is forwarded, which many relays never have.
@@ -70,18 +76,30 @@ func (l *loops) stop() (err error) {
 }
 
 func runLoop(p *poller.Poller) {
-	buf := make([]byte, loopBuffer)
+	buf := make([]byte, streamBuffer)
 	var ready []*poller.Conn
 	for returned := false; ; clear(ready) {
 		var err error
 		if ready, err = p.Wait(ready[:0], returned); err != nil {
 			return
 		}
-		returned = false
-		for _, c := range ready {
-			returned = c.Owner().(*side).serve(buf) || returned
-		}
+		returned = serveAll(p, ready, buf)
 	}
+}
+
+// serveAll is one turn of a loop. It reports whether it has returned a connection to its goroutine.
+func serveAll(p *poller.Poller, ready []*poller.Conn, buf []byte) (returned bool) {
+	copied := 0
+	for _, c := range ready {
+		if copied >= flushAfter {
+			p.RunTasks()
+			copied = 0
+		}
+		n, lent := c.Owner().(*side).serve(buf)
+		copied += max(n, leastCopy)
+		returned = returned || !lent
+	}
+	return returned
 }
 
 // side is one of a conversation's two connections, watched by a loop.
@@ -89,6 +107,7 @@ type side struct {
 	stream               // socket, or tls over it
 	socket *poller.Conn  // its owner is the side
 	tls    *tlsconn.Conn // nil: plain TCP
+	shared bool          // it is a stream of a shared link
 
 	sink     func(b []byte) (more bool) // see lend
 	returned chan error
@@ -115,7 +134,7 @@ func watch(p *poller.Poller, nc net.Conn) (*side, error) {
 	s := &side{returned: make(chan error, 1)}
 	if st, ok := nc.(*mux.Stream); ok && st.Poller() != nil {
 		st.Adopt(s)
-		s.stream, s.socket = st, st.Conn
+		s.stream, s.socket, s.shared = st, st.Conn, true
 		return s, nil
 	}
 	if socketOf(nc) == nil {
@@ -162,15 +181,18 @@ func (s *side) park() {
 	}
 }
 
-// serve reads once on the loop, and reports whether it has returned the connection to its goroutine.
-func (s *side) serve(buf []byte) (returned bool) {
+// serve reads once on the loop. It returns the number of bytes, and whether the loop still has the connection.
+func (s *side) serve(buf []byte) (n int, lent bool) {
+	if !s.shared {
+		buf = buf[:loopBuffer]
+	}
 	n, err := s.ReadNow(buf)
 	if err == poller.ErrNothing || err == nil && s.sink(buf[:n]) {
 		s.park()
-		return false
+		return n, true
 	}
 	s.returned <- err
-	return true
+	return n, false
 }
 
 // link is a conversation on a loop.

@@ -30,7 +30,8 @@
 //   - Requests that are withheld from a quiet link count toward the same budget, and are sent when they exceed it.
 //   - Receive windows of streams (64 MiB beyond 64 KiB per stream; package mux): a window does not grow, and its sender
 //     waits for credit.
-//   - A shared link's write queue (128 KiB, and 4 KiB per stream): a stream waits for the next write.
+//   - A shared link's write queue (128 KiB, or 512 KiB within a machine, and 4 KiB per stream): a stream waits for the
+//     next write.
 //
 // Apart from those, a connection holds at most one read in each direction. Until that is written, its source is not read.
 package relay

@@ -74,7 +74,8 @@ func (s *resumable) receive(l *leg, b []byte) (replies []byte) {
 // handleAll handles the complete frames at the start of b, and appends their replies. s.mu is held.
 func (s *resumable) handleAll(l *leg, replies, b []byte) (_, rest []byte) {
 	for l.closing == "" {
-		f, n, err := channel.ParseFrame(b)
+		// Frames are joined, so that the ledger does not copy replies whose confirmation has already arrived.
+		joined, f, n, err := channel.JoinFrames(replies, b)
 		if err != nil {
 			l.closing = resume.Protocol
 		}
@@ -84,7 +85,12 @@ func (s *resumable) handleAll(l *leg, replies, b []byte) (_, rest []byte) {
 		var fresh []byte
 		fresh, l.closing = s.handle(l, f)
 		l.lastKind = f.Kind
-		replies, b = append(replies, fresh...), b[n:]
+		b = b[n:]
+		if f.HasReplies() && len(fresh) == len(f.Content) {
+			replies = joined
+		} else { // the client has got some of them from an earlier link
+			replies = append(replies, fresh...)
+		}
 	}
 	return replies, b
 }

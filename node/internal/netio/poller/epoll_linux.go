@@ -121,8 +121,9 @@ func fileOf(fd int) (*os.File, error) {
 	return os.NewFile(uintptr(fd), "tcp"), nil
 }
 
-// atOnce is how many bytes are copied in a moment.
-const atOnce = 64 << 10
+// atOnce is the most bytes of a system call that keeps its processor, for a fraction of a millisecond. If Go's scheduler
+// knew of the call, it would hand the processor to another thread after 20 µs, which costs more than the copy.
+const atOnce = 1 << 20
 
 func readFD(fd int, b []byte) (int, error) { return transfer(unix.SYS_RECVFROM, syscall.Read, fd, b) }
 

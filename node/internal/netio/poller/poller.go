@@ -117,7 +117,7 @@ func (p *Poller) Wait(ready []*Conn, yield bool) ([]*Conn, error) {
 		p.load.yield()
 	}
 	for {
-		p.runTasks()
+		p.RunTasks()
 		woken := p.woken.Swap(false)
 		n, err := p.events.poll(0)
 		if err == nil && n == 0 && !woken && yield {

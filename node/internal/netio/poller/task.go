@@ -5,7 +5,7 @@ package poller
 type Task func()
 
 // Do has Wait run a task before it next looks for events. So a task that the loop itself adds runs after all
-// connections of the current turn were served.
+// connections of the current turn were served, unless the loop calls RunTasks.
 func (p *Poller) Do(t Task) {
 	p.mu.Lock()
 	p.tasks = append(p.tasks, t)
@@ -15,7 +15,8 @@ func (p *Poller) Do(t Task) {
 	}
 }
 
-func (p *Poller) runTasks() {
+// RunTasks runs the tasks of Do now. Only the goroutine that calls Wait may call it, and not from a task.
+func (p *Poller) RunTasks() {
 	if !p.hasTasks.Load() {
 		return
 	}
