@@ -47,8 +47,7 @@ type installation struct {
 func startStore(tb testenv.TB) *stores.S3 { return stores.StartVersityGW(tb, "--enable-odirect") }
 
 // installOn installs each server on a new host.
-func (b build) installOn(tb testenv.TB, network *cluster.Network, servers int, initFlags ...string) *installation {
-	store := startStore(tb)
+func (b build) installOn(tb testenv.TB, network *cluster.Network, store *stores.S3, servers int, initFlags ...string) *installation {
 	store.Endpoint = "http://" + network.Expose(strings.TrimPrefix(store.Endpoint, "http://")).String()
 	var machines []*cluster.Machine
 	for _, name := range []string{"a", "b", "c"}[:servers] {

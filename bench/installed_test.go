@@ -72,6 +72,7 @@ func TestInstalled(t *testing.T) {
 	for _, row := range []string{
 		"SET | 2 | 1 | none", "SET | 2 | 1 | + etcd-roles", "`GET` of 1 MB, sidecar | 2", "`GET` on a new connection | 8", "Redoubt, sidecar",
 		"2 | one client | Redoubt", "40 | 2,000 a second | Valkey 9.1, `WAITAOF`", "Redoubt | 1 | 20", faults[0].name + " | Redoubt",
+		"Redoubt | " + sustainCases[0].String(), "Redoubt | " + sustainCases[2].String(),
 	} {
 		if !regexp.MustCompile(regexp.QuoteMeta("\n| "+row+" | ") + `[0.]*[1-9]`).MatchString(out.String()) {
 			t.Errorf("no result for %q in\n%s", row, &out)

@@ -108,20 +108,3 @@ func (n *networkBench) measureWrites(ctx context.Context, k *zoneCase, s *server
 		inUnits(r.P50, time.Millisecond), inUnits(r.P99, time.Millisecond), float64(r.P50)/float64(roundTrip), rounded(r.Ops), inUnits(r.AllCPU, time.Microsecond), percent(r.Busy))
 	return nil
 }
-
-// sustainedWrites writes for long enough that uploads, compaction and snapshots have to keep up.
-func (n *networkBench) sustainedWrites(ctx context.Context) error {
-	const size = 1 << 10
-	length := n.periods(45)
-	fmt.Fprintf(n.out, "\n## Sustained writes on three servers\n\nFifty clients write random 1 KiB values to one shard in pipelines of 16, for at least %.0f s and without network latency.\n\n", length.Seconds())
-	writeTableHead(n.out, "| Server | MB/s | In the slowest 10 s | Highest p99 of a pipeline, ms |", 1)
-	return n.eachBuild(zoneCount, 0, func(in *installation) error {
-		in.arrange()
-		l := load{addr: in.addr, login: in.login, clients: 50, pipeline: 16, writes: allWrites, keys: sustainData / size, size: size, random: true}
-		got, err := n.keepUp(ctx, l, length, "sustained writes")
-		if err == nil {
-			fmt.Fprintf(n.out, "| %s | %.1f | %.1f | %s |\n", in.name, got.rate, got.lowest, inUnits(got.p99, time.Millisecond))
-		}
-		return err
-	})
-}

@@ -143,9 +143,6 @@ func (l load) begin(conn net.Conn) error {
 	return (&loadClient{r: respreply.NewReader(conn)}).expect('+')
 }
 
-// noiseMore is how many different random values of a size a client has.
-const noiseMore = 1 << 20
-
 type loadClient struct {
 	load
 	conn   net.Conn
@@ -154,8 +151,8 @@ type loadClient struct {
 	prefix string
 	out    []byte
 	value  []byte
-	noise  []byte // what random values are taken from
-	kinds  []byte // what each answer of a batch must be: see expect
+	noise  *rand.ChaCha8 // generates each random value, because slices of one buffer would compress together
+	kinds  []byte        // what each answer of a batch must be: see expect
 }
 
 // newClient returns the load's nth client.
@@ -165,8 +162,9 @@ func (l load) newClient(conn net.Conn, n int) *loadClient {
 		c.prefix = l.prefixes[n%len(l.prefixes)]
 	}
 	if l.random {
-		c.noise = make([]byte, l.size+noiseMore)
-		cryptorand.Read(c.noise)
+		var seed [32]byte
+		cryptorand.Read(seed[:])
+		c.noise = rand.NewChaCha8(seed)
 	}
 	return c
 }
@@ -201,8 +199,7 @@ func (c *loadClient) batch(first int) error {
 		}
 		if n%mixParts < c.writes {
 			if c.random {
-				start := c.rng.IntN(noiseMore)
-				c.value = c.noise[start : start+c.size]
+				_, _ = c.noise.Read(c.value)
 			}
 			c.out = appendCommand(c.out, "SET", name, c.value)
 			c.kinds = append(c.kinds, '+')

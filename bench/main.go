@@ -96,7 +96,7 @@ type config struct {
 	etcdFlags    []string
 	redoubt      string
 	baseline     string         // another redoubt binary; "": none
-	rows         *regexp.Regexp // selects the workloads of -ops installed and the faults of installed-failover
+	rows         *regexp.Regexp // selects rows of -ops installed, installed-failover and installed-sustain
 	manual       bool
 	manualFrom   string
 	args         []string // all of the command line
@@ -210,7 +210,7 @@ func parseFlags(args []string, usage io.Writer) (config, error) {
 	f.BoolVar(&c.redisOnly, "redis-only", false, "leave Redoubt out")
 	f.StringVar(&c.redoubt, "redoubt", "", "the redoubt binary (default: built from this tree)")
 	f.StringVar(&c.baseline, "baseline", "", "another redoubt `binary` to measure in -ops installed and installed-*")
-	f.Func("rows", "measure only the rows of -ops installed and installed-failover that match this `regexp`", func(s string) (err error) {
+	f.Func("rows", "measure only the rows of -ops installed, installed-failover and installed-sustain that match this `regexp`", func(s string) (err error) {
 		c.rows, err = regexp.Compile("(?i)" + s)
 		return err
 	})

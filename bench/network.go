@@ -92,7 +92,7 @@ func (n *networkBench) eachBuild(servers int, latency time.Duration, measure fun
 			if latency > 0 {
 				spreadHosts(n.h, latency)
 			}
-			return measure(build.installOn(n.h, n.network, servers, initFlags...))
+			return measure(build.installOn(n.h, n.network, startStore(n.h), servers, initFlags...))
 		})
 		if err != nil {
 			return fmt.Errorf("%s: %w", build.name, err)

@@ -4,11 +4,7 @@ import (
 	"context"
 	"fmt"
 	"net/http"
-	"net/http/httptest"
-	"net/http/httputil"
-	"net/url"
 	"slices"
-	"strings"
 	"sync/atomic"
 	"time"
 
@@ -43,13 +39,7 @@ type regionPair struct {
 func startRegionStores(tb testenv.TB, bin string, requests *atomic.Int64) *region {
 	r := &region{etcd: stores.StartEtcd(tb, 1, stores.EtcdOptions{}), store: stores.StartVersityGW(tb, "--enable-odirect")}
 	if requests != nil {
-		forward := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: strings.TrimPrefix(r.store.Endpoint, "http://")})
-		counter := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, req *http.Request) {
-			requests.Add(1)
-			forward.ServeHTTP(w, req)
-		}))
-		tb.Cleanup(counter.Close)
-		r.store.Endpoint = counter.URL
+		interceptReplies(tb, r.store, func(*http.Request, time.Time) { requests.Add(1) })
 	}
 	r.local = targetOf(tb, bin, r.etcd, r.store)
 	remote, link := r.local.Remote(tb)

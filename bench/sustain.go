@@ -68,7 +68,7 @@ func (b *bencher) sustainRow(ctx context.Context, h *testenv.Program, c config, 
 	s := startRedoubtNodeOn(h, c.redoubt, etcd, stores.StartVersityGW(h, "--enable-odirect"))
 	l := load{addr: s.addr, clients: c.clients[0], pipeline: 16, writes: allWrites, keys: sustainData / size, size: size, random: true}
 	before := readTicks()
-	stopWatching := watchHead(ctx, s.addr)
+	stopWatching := watchHead(ctx, s)
 	got, err := b.keepUp(ctx, l, c.sustain, fmt.Sprintf("sustained writes, %d members, %d bytes", len(s.rest), size))
 	head, headErr := stopWatching()
 	if err := cmp.Or(err, headErr); err != nil {
@@ -117,10 +117,10 @@ func (b *bencher) keepUp(ctx context.Context, l load, d time.Duration, what stri
 type headSize struct{ most, limit float64 }
 
 // watchHead looks at the node's head every headEvery, and a last time when it is stopped.
-func watchHead(ctx context.Context, addr string) (stop func() (headSize, error)) {
+func watchHead(ctx context.Context, s *server) (stop func() (headSize, error)) {
 	var size headSize
 	look := func() error {
-		info, err := infoOf(ctx, addr)
+		info, err := s.login.info(ctx, s.addr)
 		if err != nil {
 			return err
 		}
