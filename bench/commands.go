@@ -14,7 +14,8 @@ type test struct {
 	command []string // in place of a test
 	before  []string // a command that the server gets once, before the load
 	hears   string   // a channel that listenersOf connections have subscribed to meanwhile; "": none
-	tls     []string // redis-benchmark's flags for TLS; nil: none
+
+	reconnects bool // each request has a new connection
 }
 
 // listenersOf is how many connections a message of PUBLISH goes to.
@@ -89,5 +90,5 @@ func (t test) args() []string {
 	if t.command != nil {
 		return t.command
 	}
-	return append([]string{"-t", t.flag}, t.tls...)
+	return []string{"-t", t.flag}
 }

@@ -27,11 +27,14 @@ import (
 // A build is a redoubt binary, and its name in the report.
 type build struct{ name, program string }
 
+// currentBuild names the binary that is measured, as opposed to a baseline.
+const currentBuild = "Redoubt"
+
 func (c config) builds() []build {
 	if c.baseline == "" {
-		return []build{{"Redoubt", c.redoubt}}
+		return []build{{currentBuild, c.redoubt}}
 	}
-	return []build{{"Redoubt", c.redoubt}, {"Baseline", c.baseline}}
+	return []build{{currentBuild, c.redoubt}, {"Baseline", c.baseline}}
 }
 
 // installation is one or three `redoubt server`s with a cluster, set up as the manual does.
@@ -40,7 +43,6 @@ type installation struct {
 	tb       testenv.TB
 	program  string
 	machines []*cluster.Machine
-	ca       []byte
 }
 
 // startStore starts an S3 server that bypasses the page cache. Otherwise, etcd's syncs would wait for its writeback.
@@ -70,10 +72,11 @@ func (b build) install(tb testenv.TB, store *stores.S3, machines []*cluster.Mach
 	var status spec.ClusterStatus
 	check(tb, json.Unmarshal([]byte(first.Run(0, "cluster", "show", clusterName, "--json")), &shown))
 	check(tb, json.Unmarshal(shown.Status, &status))
-	in.ca = []byte(status.CACertificate)
+	ca, caFile := []byte(status.CACertificate), filepath.Join(tb.TempDir(), "ca.pem")
+	check(tb, os.WriteFile(caFile, ca, 0o600))
 	roots := x509.NewCertPool()
-	roots.AppendCertsFromPEM(in.ca)
-	in.addr, in.login = url.Addr, login{clientTLS(roots, ""), url.Username, url.Password}
+	roots.AppendCertsFromPEM(ca)
+	in.addr, in.login = url.Addr, login{tls: clientTLS(roots, ""), caFile: caFile, user: url.Username, password: url.Password}
 	waitWritable(tb, &in.server)
 	return in
 }
@@ -95,15 +98,14 @@ func (in *installation) endpointOn(m *cluster.Machine) string {
 
 // startSidecar starts a relay as `redoubt cluster connection` prints it. Its clients use no TLS.
 func (in *installation) startSidecar() *server {
-	ca := filepath.Join(in.tb.TempDir(), "ca.pem")
-	check(in.tb, os.WriteFile(ca, in.ca, 0o600))
 	var endpoints []string
 	for _, m := range in.machines {
 		endpoints = append(endpoints, in.endpointOn(m))
 	}
 	target := in.server
-	target.addr, target.login.tls = strings.Join(endpoints, ","), nil
-	s := startRelay(in.tb, in.program, &target, "--node-ca", ca)
+	target.addr = strings.Join(endpoints, ",")
+	target.login = login{user: in.login.user, password: in.login.password}
+	s := startRelay(in.tb, in.program, &target, "--node-ca", in.login.caFile)
 	s.name, s.supervises = in.name+", sidecar", true
 	return s
 }

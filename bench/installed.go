@@ -6,6 +6,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"strconv"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -20,7 +22,23 @@ import (
 type workload struct {
 	name string
 	load
-	sidecar bool
+	sidecar    bool
+	reconnects bool
+	leastEach  int // requests of each client, so that the handshakes of many clients do not dominate
+}
+
+// test is what redis-benchmark runs. Its own tests name no prefix, so larger values are read by a command.
+// Its SET overwrites small values with large ones, so those rows come last.
+func (w workload) test() test {
+	t := tests["get"]
+	if w.writes > 0 {
+		t = tests["set"]
+	} else if w.prefixes != nil {
+		command := []string{opGet, w.prefixes[0] + "key:__rand_int__"}
+		t = test{op: strings.Join(command, " "), command: command}
+	}
+	t.reconnects = w.reconnects
+	return t
 }
 
 // largeReads is also what a small request is measured next to.
@@ -31,19 +49,17 @@ func (o options) workloads() []workload {
 		return load{clients: clients, pipeline: pipeline, keys: o.keys, size: o.size}
 	}
 	set := func(l load) load {
-		l.writes, l.random = allWrites, l.size > o.size
+		l.writes = allWrites
 		return l
 	}
 	sessions := load{clients: 50, pipeline: 1, keys: 1000, size: 4096, prefixes: []string{"4kB:"}}
 	pages := load{clients: 8, pipeline: 1, keys: 20, size: 100_000, prefixes: []string{"100kB:"}}
-	short := get(8, 1)
-	short.redials = true
 	return []workload{
 		{name: "`GET`", load: get(50, 1)},
 		{name: "`GET`, pipelines of 16", load: get(50, 16)},
 		{name: "`GET`, one client", load: get(1, 1)},
-		{name: "`GET`, many clients", load: get(1000, 1)},
-		{name: "`GET` on a new connection", load: short},
+		{name: "`GET`, many clients", load: get(500, 1), leastEach: 100},
+		{name: "`GET` on a new connection", load: get(8, 1), reconnects: true},
 		{name: "`GET` of 4 kB", load: sessions},
 		{name: "`GET` of 100 kB", load: pages},
 		{name: "`GET` of 1 MB", load: largeReads},
@@ -53,7 +69,7 @@ func (o options) workloads() []workload {
 		{name: "`SET`", load: set(get(50, 1))},
 		{name: "`SET`, pipelines of 16", load: set(get(50, 16))},
 		{name: "`SET`, one client", load: set(get(1, 1))},
-		{name: "`SET`, many clients", load: set(get(1000, 1))},
+		{name: "`SET`, many clients", load: set(get(500, 1)), leastEach: 100},
 		{name: "`SET` of 100 kB", load: set(pages)},
 		{name: "`SET` of 100 kB, sidecar", load: set(pages), sidecar: true},
 	}
@@ -63,12 +79,11 @@ func (o options) workloads() []workload {
 func startSecureValkey(tb testenv.TB) *server {
 	files, password := testenv.NewTLS(tb), rand.Text()
 	s := valkey9.startTLS(tb, files, withFsync, append([]string{"--requirepass", password}, durable...)...)
-	s.name, s.addr, s.login = valkey9.name, s.tlsAddr, login{tls: clientTLS(files.Client().RootCAs, ""), password: password}
+	s.name, s.addr, s.login = valkey9.name, s.tlsAddr, login{tls: clientTLS(files.Client().RootCAs, ""), caFile: files.CAFile, password: password}
 	return s
 }
 
-// runInstalled compares one `redoubt server` with Valkey. It uses our own load generator, because redis-benchmark's
-// time includes the TLS handshakes.
+// runInstalled compares one `redoubt server` with Valkey under redis-benchmark, which is what a user would run.
 func (b *bencher) runInstalled(ctx context.Context, h *testenv.Program, c config, out io.Writer) error {
 	b.say("installing a server")
 	valkey := startSecureValkey(h)
@@ -87,8 +102,8 @@ func (b *bencher) runInstalled(ctx context.Context, h *testenv.Program, c config
 			return err
 		}
 	}
-	fmt.Fprintf(out, "\n## As installed\n\nValues have %d bytes unless noted. Medians of %d alternating rounds of %s. "+
-		"CPU time is per request, for all of a server's processes.\n\n", b.size, b.rounds, b.length())
+	fmt.Fprintf(out, "\n## As installed\n\nThe load comes from %s. Values have %d bytes unless noted. Medians of %d alternating rounds of %s. "+
+		"CPU time is per request, for all of a server's processes.\n\n", benchmarkVersion(ctx, b.benchmark), b.size, b.rounds, b.length())
 	header := "| Workload | Clients | Redoubt, requests/s | Valkey, requests/s | Ratio | Redoubt's range | p99, ms (Valkey) | CPU, µs (Valkey) |"
 	if c.baseline != "" {
 		header += " Baseline's ratio | Its p99, ms | Its CPU, µs |"
@@ -124,17 +139,20 @@ func (b *bencher) storeValues(ctx context.Context, s *server) error {
 // compareWorkload prints a row. The servers are Valkey, Redoubt and any baseline.
 func (b *bencher) compareWorkload(ctx context.Context, w workload, servers []*server, out io.Writer) error {
 	var all []contestant
+	var requests []int
 	for _, s := range servers {
-		all = append(all, contestant{s.name, func(ctx context.Context, requests int) (sample, error) {
+		t := contestant{s.name, func(ctx context.Context, requests int) (sample, error) {
 			b.settle(ctx)
-			const leastEach = 20 // so that the first request of each connection does not dominate
-			if b.requests == 0 {
-				requests = max(requests, leastEach*w.clients)
-			}
-			return s.under(w.load).run(ctx, requests)
-		}})
+			return b.runWorkload(ctx, w, s, requests)
+		}}
+		n, err := b.calibrateWorkload(ctx, w, t)
+		if err != nil {
+			return fmt.Errorf("%s: %w", w.name, err)
+		}
+		all, requests = append(all, t), append(requests, n)
 	}
-	got, err := b.measure(ctx, benchCase{w.name, w.clients, w.pipeline}, all)
+
+	got, err := b.runRounds(ctx, benchCase{w.name, w.clients, w.pipeline}, all, requests)
 	if err != nil {
 		return err
 	}
@@ -147,6 +165,65 @@ func (b *bencher) compareWorkload(ctx context.Context, w workload, servers []*se
 	}
 	_, err = fmt.Fprintln(out)
 	return err
+}
+
+// calibrateWorkload finds how many requests take about the time of a measurement. redis-benchmark's time includes
+// the TLS handshakes, so the short runs of calibrate would underestimate the rate severalfold.
+func (b *bencher) calibrateWorkload(ctx context.Context, w workload, t contestant) (int, error) {
+	if b.requests > 0 {
+		return b.requests, nil
+	}
+
+	const firstBatches = 20
+	least := w.clients * w.pipeline * max(firstBatches, w.leastEach)
+	n := least
+	for range calibrationRuns {
+		got, err := t.run(ctx, n)
+		if err != nil {
+			return 0, err
+		}
+		took := float64(n) / got.Ops
+		n = max(least, int(min(got.Ops*b.seconds, maxRequests)))
+		if took >= b.seconds/2 {
+			break
+		}
+	}
+	return n, nil
+}
+
+// runWorkload is one run of redis-benchmark.
+func (b *bencher) runWorkload(ctx context.Context, w workload, s *server, requests int) (sample, error) {
+	l := w.load
+	l.login, l.requests = s.login, requests
+
+	before, err := s.keyspaceMisses(ctx)
+	if err != nil {
+		return sample{}, err
+	}
+	got, err := s.timed(func() (sample, error) { return redisBenchmark(ctx, b.benchmark, w.test(), s.addr, l) })
+	if err != nil {
+		return sample{}, err
+	}
+	after, err := s.keyspaceMisses(ctx)
+	if err != nil {
+		return sample{}, err
+	}
+
+	// redis-benchmark accepts a null reply, which is much cheaper than a value.
+	if after != before {
+		return sample{}, fmt.Errorf("%s: %w: %d", s.name, errMissingKeys, after-before)
+	}
+	return got, nil
+}
+
+var errMissingKeys = errors.New("reads found no key")
+
+func (s *server) keyspaceMisses(ctx context.Context) (int, error) {
+	info, err := s.login.info(ctx, s.addr)
+	if err != nil {
+		return 0, err
+	}
+	return strconv.Atoi(info["keyspace_misses"])
 }
 
 // settle waits briefly until the machine is mostly idle, so that one server's uploads do not slow down the next.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 )
 
@@ -15,20 +16,57 @@ type zoneCase struct {
 	latency time.Duration // one way
 	rate    int           // 0: one client
 	rows    string
+	results map[string]result // by the server's name in the rows
 }
+
+// valkeyWaitAOF names the rows in which Valkey promises what Redoubt does.
+var valkeyWaitAOF = valkey9.name + ", `WAITAOF`"
+
+// writes describes the load.
+func (k *zoneCase) writes() string {
+	if k.rate == 0 {
+		return "one client"
+	}
+	return thousands(float64(k.rate)) + " a second"
+}
+
+func (k *zoneCase) roundTripMillis() float64 { return float64((2 * k.latency).Microseconds()) / 1000 }
 
 // writeLatency compares three servers with Valkey and two replicas.
 func (n *networkBench) writeLatency(ctx context.Context) error {
-	fmt.Fprintf(n.out, "\n## Three servers across zones\n\n`SET` of %d bytes; medians of %d rounds. Round trips are the median latency divided by the network's round trip.\n\n", n.size, n.rounds)
-	writeTableHead(n.out, "| Round trip between zones, ms | Writes | Server | Median, ms | p99, ms | Round trips | Writes/s reached | CPU per write, µs | Cores busy |", 3)
-	if err := n.writeLatencyAt(ctx, n.c.zoneLatency); err != nil {
+	near, err := n.writeLatencyAt(ctx, n.c.zoneLatency)
+	if err != nil {
 		return err
 	}
-	return n.writeLatencyAt(ctx, distantZones)
+	n.writeDurableWrites(near)
+
+	fmt.Fprintf(n.out, "\n## Three servers across zones\n\n`SET` of %d bytes; medians of %d rounds. Round trips are the median latency divided by the network's round trip.\n\n", n.size, n.rounds)
+	writeTableHead(n.out, "| Round trip between zones, ms | Writes | Server | Median, ms | p99, ms | Round trips | Writes/s reached | CPU per write, µs | Cores busy |", 3)
+	distant, err := n.writeLatencyAt(ctx, distantZones)
+	for _, k := range slices.Concat(near, distant) {
+		fmt.Fprint(n.out, k.rows) // also those that were measured before an error
+	}
+	return err
 }
 
-func (n *networkBench) writeLatencyAt(ctx context.Context, latency time.Duration) error {
-	cases := []*zoneCase{{latency: latency}, {latency: latency, rate: n.c.zoneRate}}
+// writeDurableWrites prints the README's summary of some cases.
+func (n *networkBench) writeDurableWrites(cases []*zoneCase) {
+	fmt.Fprint(n.out, "\n## Durable writes\n\n")
+	writeTableHead(n.out, "| `SET` | Round trip between zones, ms | Redoubt, median ms (p99) | Valkey with `WAITAOF`, median ms (p99) |", 1)
+	latency := func(r result) string {
+		return fmt.Sprintf("**%s** (%s)", inUnits(r.P50, time.Millisecond), inUnits(r.P99, time.Millisecond))
+	}
+	for _, k := range cases {
+		fmt.Fprintf(n.out, "| %s | %g | %s | %s |\n", k.writes(), k.roundTripMillis(), latency(k.results[currentBuild]), latency(k.results[valkeyWaitAOF]))
+	}
+}
+
+func (n *networkBench) writeLatencyAt(ctx context.Context, latency time.Duration) ([]*zoneCase, error) {
+	var cases []*zoneCase
+	for _, rate := range []int{0, n.c.zoneRate} {
+		cases = append(cases, &zoneCase{latency: latency, rate: rate, results: map[string]result{}})
+	}
+
 	err := n.eachBuild(zoneCount, latency, func(in *installation) error {
 		home := in.arrange()
 		if err := warmUp(ctx, &in.server); err != nil {
@@ -45,7 +83,7 @@ func (n *networkBench) writeLatencyAt(ctx context.Context, latency time.Duration
 		return nil
 	})
 	if err != nil {
-		return err
+		return cases, err
 	}
 	err = n.withServers(n.h, func() error {
 		spreadHosts(n.h, latency)
@@ -55,7 +93,7 @@ func (n *networkBench) writeLatencyAt(ctx context.Context, latency time.Duration
 			if k.rate == 0 {
 				waits = []string{waitReplica, waitDisks}
 			}
-			if err := n.measureWrites(ctx, k, valkey, valkey.name+", `WAITAOF`", waits...); err != nil {
+			if err := n.measureWrites(ctx, k, valkey, valkeyWaitAOF, waits...); err != nil {
 				return err
 			}
 			if err := n.measureWrites(ctx, k, valkey, valkey.name+", `WAIT`", waitReplica); err != nil {
@@ -64,10 +102,7 @@ func (n *networkBench) writeLatencyAt(ctx context.Context, latency time.Duration
 		}
 		return nil
 	})
-	for _, k := range cases {
-		fmt.Fprint(n.out, k.rows)
-	}
-	return err
+	return cases, err
 }
 
 // warmUp lets the primary learn which of etcd's members answers soonest. It tries another in at most one append of 16.
@@ -81,10 +116,10 @@ func warmUp(ctx context.Context, s *server) error {
 func (n *networkBench) measureWrites(ctx context.Context, k *zoneCase, s *server, name string, waits ...string) (err error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	clients, label, writes := 1, "one client", paced{length: n.periods(1.5)}
+	clients, writes := 1, paced{length: n.periods(1.5)}
 	if k.rate > 0 {
 		// A client has one write in flight, so each needs several round trips between its writes.
-		clients, label = max(zoneClients, int(8*k.latency.Seconds()*float64(k.rate))), thousands(float64(k.rate))+" a second"
+		clients = max(zoneClients, int(8*k.latency.Seconds()*float64(k.rate)))
 		writes = paced{interval: time.Duration(clients) * time.Second / time.Duration(k.rate), length: n.periods(2)}
 	}
 	if writes.clients, err = n.setters(ctx, s, clients, waits...); err != nil {
@@ -98,13 +133,14 @@ func (n *networkBench) measureWrites(ctx context.Context, k *zoneCase, s *server
 		if err != nil {
 			return err
 		}
-		n.say("zones %v apart, %s: %s, p50 %s ms", k.latency, label, name, millis(samples[i].P50))
+		n.say("zones %v apart, %s: %s, p50 %s ms", k.latency, k.writes(), name, millis(samples[i].P50))
 	}
 	r, roundTrip := summarize(samples[1:]), 2*k.latency
 	if r.P50 < roundTrip*9/10 {
 		return fmt.Errorf("%s answered in %v, so its writes did not cross the zones", name, r.P50)
 	}
-	k.rows += fmt.Sprintf("| %g | %s | %s | %s | %s | %.1f | %s | %s | %s |\n", float64(roundTrip.Microseconds())/1000, label, name,
+	k.results[name] = r
+	k.rows += fmt.Sprintf("| %g | %s | %s | %s | %s | %.1f | %s | %s | %s |\n", k.roundTripMillis(), k.writes(), name,
 		inUnits(r.P50, time.Millisecond), inUnits(r.P99, time.Millisecond), float64(r.P50)/float64(roundTrip), rounded(r.Ops), inUnits(r.AllCPU, time.Microsecond), percent(r.Busy))
 	return nil
 }

@@ -33,7 +33,6 @@ type load struct {
 	wait     int  // > 0: one WAIT for so many replicas ends each batch that writes
 	fill     bool // take the keys one after the other, not at random
 	random   bool // values do not compress
-	redials  bool // each batch has a new connection
 
 	metered  *server  // its CPU time is measured once all clients have logged in; nil: none
 	others   []string // further servers; each has the same share of clients and of requests
@@ -124,7 +123,7 @@ func (c *loadClient) work(ctx context.Context, taken *atomic.Int64, times *histo
 			break
 		}
 		sent := time.Now()
-		if err := c.request(ctx, first); err != nil {
+		if err := c.batch(first); err != nil {
 			return err
 		}
 		times.add(time.Since(sent))
@@ -167,21 +166,6 @@ func (l load) newClient(conn net.Conn, n int) *loadClient {
 		c.noise = rand.NewChaCha8(seed)
 	}
 	return c
-}
-
-// request is batch, on a new connection if the load asks for that.
-func (c *loadClient) request(ctx context.Context, first int) error {
-	if c.redials {
-		conn, err := c.login.dial(ctx, c.addr)
-		if err != nil {
-			return err
-		}
-		defer conn.Close()
-		defer context.AfterFunc(ctx, func() { conn.Close() })()
-		c.conn = conn
-		c.r.Reset(conn)
-	}
-	return c.batch(first)
 }
 
 // batch sends the requests from number first on and reads their answers.

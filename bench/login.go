@@ -12,6 +12,7 @@ import (
 // login is how a client connects. The zero value has neither TLS nor a password.
 type login struct {
 	tls            *tls.Config
+	caFile         string // stands for tls in redis-benchmark
 	user, password string
 }
 

@@ -5,6 +5,7 @@
 // -manual, which is `make performance`, measures all that the manual shows, and rewrites its tables.
 //
 // -ops installed measures one `redoubt server` through its printed URL and a sidecar, against Valkey with TLS and a password.
+// Its throughput comes from redis-benchmark.
 // installed-zones, installed-idle, installed-failover and installed-sustain run up to three servers in network namespaces.
 // They need Linux, iproute2, /dev/net/tun, and root or user namespaces. -baseline adds a second binary to all five.
 // A server has no switches for its layers, so -ops layers assembles them by hand and adds those of -layers one at a time.

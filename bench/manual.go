@@ -61,7 +61,7 @@ func runManual(ctx context.Context, c config, out, progress io.Writer) error {
 	if more := slices.DeleteFunc(slices.Clone(c.args), func(arg string) bool { return arg == "-manual" }); len(more) > 0 {
 		command += fmt.Sprintf(" ARGS=%q", strings.Join(more, " "))
 	}
-	fmt.Fprintf(out, "\n## Run\n\nMeasured by `%s` on %s, in %.0f minutes: %s\n", command, began.UTC().Format(time.DateOnly), time.Since(began).Minutes(), machine)
+	fmt.Fprintf(out, "\n## Run\n\nMeasured by `%s` with %s on %s, in %.0f minutes: %s\n", command, benchmarkVersion(ctx, "redis-benchmark"), began.UTC().Format(time.DateOnly), time.Since(began).Minutes(), machine)
 	file := filepath.Join(root, manualReport)
 	if err := errors.Join(failed, os.MkdirAll(filepath.Dir(file), 0o755), os.WriteFile(file, []byte(report.String()), 0o644)); err != nil {
 		return err

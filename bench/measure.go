@@ -134,7 +134,7 @@ func (b *bencher) on(s *server, c benchCase) contestant {
 		return b.bullMQ.on(s)
 	case opGetTLS:
 		own, isTest, l.addr = tests["get"], true, s.tlsAddr
-		own.tls = []string{"--tls", "--cacert", s.caFile}
+		l.login.caFile = s.caFile
 	case opGetForwarded:
 		own, isTest = tests["get"], true
 	case opSetForwarded:
@@ -186,8 +186,7 @@ func (s *server) timed(run func() (sample, error)) (sample, error) {
 	return got, nil
 }
 
-// measure puts one case on all its contestants, round by round, each round
-// beginning with another one.
+// measure calibrates one case for each of its contestants, and puts it on them.
 func (b *bencher) measure(ctx context.Context, c benchCase, contestants []contestant) ([]result, error) {
 	requests := make([]int, len(contestants))
 	for i, t := range contestants {
@@ -197,6 +196,11 @@ func (b *bencher) measure(ctx context.Context, c benchCase, contestants []contes
 		}
 		requests[i] = n
 	}
+	return b.runRounds(ctx, c, contestants, requests)
+}
+
+// runRounds runs each contestant with its number of requests, round by round, each round beginning with another one.
+func (b *bencher) runRounds(ctx context.Context, c benchCase, contestants []contestant, requests []int) ([]result, error) {
 	samples := make([][]sample, len(contestants))
 	for round := range b.rounds {
 		for k := range contestants {

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"encoding/csv"
 	"errors"
@@ -8,6 +9,7 @@ import (
 	"io"
 	"net"
 	"os/exec"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -16,21 +18,26 @@ import (
 // redisBenchmark runs Debian's redis-benchmark with one of its own tests. It
 // exits by itself when the server answers an error.
 func redisBenchmark(ctx context.Context, bin string, t test, addr string, l load) (sample, error) {
-	host, port, err := net.SplitHostPort(addr)
+	connect, err := connectFlags(addr, l.login)
 	if err != nil {
 		return sample{}, err
 	}
 	if t.before != nil {
-		if out, err := exec.CommandContext(ctx, bin, append([]string{"-h", host, "-p", port, "-n", "1", "-c", "1"}, t.before...)...).CombinedOutput(); err != nil {
+		if out, err := exec.CommandContext(ctx, bin, slices.Concat(connect, []string{"-n", "1", "-c", "1"}, t.before)...).CombinedOutput(); err != nil {
 			return sample{}, fmt.Errorf("%s on %s: %w\n%s", t.before[0], addr, err, out)
 		}
 	}
 	// It sends whole pipelines. When they come to more than -n it may take the end
 	// of the run for "All clients disconnected", with any server.
 	requests := (l.requests + l.pipeline - 1) / l.pipeline * l.pipeline
-	cmd := exec.CommandContext(ctx, bin, append([]string{"-h", host, "-p", port, "--csv",
-		"-n", strconv.Itoa(requests), "-c", strconv.Itoa(l.clients), "-P", strconv.Itoa(l.pipeline),
-		"-d", strconv.Itoa(l.size), "-r", strconv.Itoa(l.keys)}, t.args()...)...)
+	flags := []string{
+		"--csv", "-n", strconv.Itoa(requests), "-c", strconv.Itoa(l.clients), "-P", strconv.Itoa(l.pipeline),
+		"-d", strconv.Itoa(l.size), "-r", strconv.Itoa(l.keys),
+	}
+	if t.reconnects {
+		flags = append(flags, "-k", "0")
+	}
+	cmd := exec.CommandContext(ctx, bin, slices.Concat(connect, flags, t.args())...)
 	var stderr strings.Builder
 	cmd.Stderr = &stderr
 	out, err := cmd.Output()
@@ -44,6 +51,26 @@ func redisBenchmark(ctx context.Context, bin string, t test, addr string, l load
 	s.Requests = requests
 	return s, nil
 }
+
+// connectFlags are the parts of a URL, as redis-benchmark's flags.
+func connectFlags(addr string, l login) ([]string, error) {
+	host, port, err := net.SplitHostPort(addr)
+	if err != nil {
+		return nil, err
+	}
+
+	flags := []string{"-h", host, "-p", port}
+	if l.caFile != "" {
+		flags = append(flags, "--tls", "--cacert", l.caFile)
+	}
+	if l.password != "" {
+		flags = append(flags, "--user", cmp.Or(l.user, "default"), "-a", l.password)
+	}
+	return flags, nil
+}
+
+// benchmarkVersion is the name and version of the program, such as "redis-benchmark 7.0.15".
+func benchmarkVersion(ctx context.Context, bin string) string { return output(ctx, bin, "--version") }
 
 var errNoResult = errors.New("no result in its output")
 
