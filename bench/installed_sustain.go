@@ -17,7 +17,7 @@ type sustainCase struct {
 var (
 	smallWrites = load{clients: 50, pipeline: 16, size: 1 << 10}
 	// largeWrites reach the highest byte rate: they fill every log entry, and cost few commands.
-	largeWrites = load{clients: 50, pipeline: 1, size: 64 << 10}
+	largeWrites = load{clients: 50, pipeline: 4, size: 64 << 10}
 )
 
 // sustainCases compare the buckets on one server. Three share this machine's cores and disk, so they are too slow
