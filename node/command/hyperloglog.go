@@ -2,6 +2,7 @@ package command
 
 import (
 	"math"
+	"slices"
 
 	"github.com/redoubtdb/redoubt/node/hyperloglog"
 	"github.com/redoubtdb/redoubt/node/keyspace"
@@ -48,19 +49,21 @@ func (c *Ctx) sketchOf(ref keyspace.Ref, found bool) (s hyperloglog.Sketch, ok b
 	return s, ok
 }
 
-// sketchToChange is the HyperLogLog that a key is known to have, a dense one in place, a
-// sparse one as a copy for storeSketch; or a new one. ErrCorrupt when it is longer than
-// any can be.
-func (c *Ctx) sketchToChange(key []byte, found bool) (hyperloglog.Sketch, error) {
+// sketchToChange is the HyperLogLog that LookupWrite has found and sketchOf has accepted: a dense one in
+// place, a sparse one as a copy for storeSketch, or a new one. ErrCorrupt when it is longer than any can be.
+func (c *Ctx) sketchToChange(key []byte, ref keyspace.Ref, found bool) (s hyperloglog.Sketch, err error) {
 	if !found {
 		return hyperloglog.New(), nil
 	}
-	b, err := c.db().StringForWrite(key, 0)
-	if err != nil {
-		return nil, err
+
+	// As in Redis, the string becomes raw even if no register changes.
+	s = ref.Str()
+	if s.Dense() || ref.Encoding() != "raw" {
+		s, err = c.db().StringForWrite(key, 0)
 	}
-	s, _ := hyperloglog.Parse(b)
 	switch {
+	case err != nil:
+		return nil, err
 	case s.Dense():
 		return s, nil
 	case s.TooLong():
@@ -91,10 +94,24 @@ func (c *Ctx) sparseLimit() int {
 func cmdPFAdd(c *Ctx) {
 	key := c.Args[1]
 	ref, found := c.LookupWrite(key)
-	if _, ok := c.sketchOf(ref, found); !ok {
+	s, ok := c.sketchOf(ref, found)
+	if !ok {
 		return
 	}
-	s, err := c.sketchToChange(key, found)
+
+	// Few elements change a dense sketch, and preparing it for a change can copy it into the undo log.
+	elements := c.Args[2:]
+	if found && s.Dense() {
+		for len(elements) > 0 && s.Covers(elements[0]) {
+			elements = elements[1:]
+		}
+		if len(elements) == 0 {
+			c.Out.Int(0)
+			return
+		}
+	}
+
+	s, err := c.sketchToChange(key, ref, found)
 	if err != nil {
 		c.Error(errCorruptSketch)
 		return
@@ -103,7 +120,7 @@ func cmdPFAdd(c *Ctx) {
 	// Only what changes registers need be recorded.
 	effect := c.beginEffect(wordPFADD, key)
 	var corrupt error
-	for _, element := range c.Args[2:] {
+	for _, element := range elements {
 		var changed bool
 		if s, changed, corrupt = s.Add(element, limit); corrupt != nil {
 			break
@@ -141,7 +158,7 @@ func cmdPFAdd(c *Ctx) {
 func cmdPFCount(c *Ctx) {
 	if len(c.Args) > 2 {
 		var union hyperloglog.Registers
-		if _, ok := c.addSketches(&union); ok {
+		if c.eachSketch(union.Add) {
 			c.Out.Int(int64(union.Count()))
 		}
 		return
@@ -190,42 +207,78 @@ func (c *Ctx) cacheCount(key []byte, s hyperloglog.Sketch, n uint64) {
 	c.Touched(c.DB, key)
 }
 
-// addSketches adds the HyperLogLogs of all keys of the request to r and reports whether
-// any is dense; otherwise the error has been answered.
-func (c *Ctx) addSketches(r *hyperloglog.Registers) (anyDense, ok bool) {
+// eachSketch passes the HyperLogLogs of all keys of the request to visit, whose error means that one is
+// corrupt. If it returns false, an error has been answered.
+func (c *Ctx) eachSketch(visit func(hyperloglog.Sketch) error) bool {
 	for _, key := range c.Args[1:] {
 		ref, found := c.LookupRead(key)
 		s, ok := c.sketchOf(ref, found)
 		switch {
 		case !ok:
-			return false, false
+			return false
 		case !found:
 			continue
 		}
-		if err := r.Add(s); err != nil {
+		if err := visit(s); err != nil {
 			c.Error(errCorruptSketch)
-			return false, false
+			return false
 		}
-		anyDense = anyDense || s.Dense()
 	}
-	return anyDense, true
+	return true
+}
+
+// unionDense returns the union of s and the sources in dense form. It changes s if that is dense.
+func unionDense(s hyperloglog.Sketch, sources []hyperloglog.Sketch) (hyperloglog.Sketch, error) {
+	s, err := s.ToDense()
+	if err != nil {
+		return nil, err
+	}
+	for _, source := range sources {
+		if err := s.Absorb(source); err != nil {
+			return nil, err
+		}
+	}
+	s.Invalidate()
+	return s, nil
+}
+
+// unionSparse returns the union of s and the sources, which stays sparse within the limit.
+func unionSparse(s hyperloglog.Sketch, sources []hyperloglog.Sketch, limit int) (hyperloglog.Sketch, error) {
+	var union hyperloglog.Registers
+	for _, source := range sources {
+		if err := union.Add(source); err != nil {
+			return nil, err
+		}
+	}
+	return s.Merge(&union, limit)
 }
 
 func cmdPFMerge(c *Ctx) {
-	key := c.Args[1]
-	var union hyperloglog.Registers
-	toDense, ok := c.addSketches(&union)
-	if !ok {
+	// Validate all sketches first, because a dense destination is changed in place. They stay readable
+	// even if a later lookup deletes an expired key.
+	sources := make([]hyperloglog.Sketch, 0, 8)
+	valid := c.eachSketch(func(s hyperloglog.Sketch) error {
+		sources = append(sources, s)
+		return s.Validate()
+	})
+	if !valid {
 		return
 	}
-	_, found := c.LookupWrite(key)
-	s, err := c.sketchToChange(key, found)
-	wasDense := err == nil && s.Dense()
-	if err == nil && toDense {
-		s, err = s.ToDense()
+	toDense := slices.ContainsFunc(sources, hyperloglog.Sketch.Dense)
+
+	key := c.Args[1]
+	ref, found := c.LookupWrite(key)
+	if found {
+		sources = sources[1:] // the destination itself
 	}
-	if err == nil {
-		s, err = s.Merge(&union, c.sparseLimit())
+	s, err := c.sketchToChange(key, ref, found)
+	wasDense := err == nil && s.Dense()
+	switch {
+	case err != nil:
+	case toDense:
+		s, err = unionDense(s, sources)
+	default:
+		s, err = unionSparse(s, sources, c.sparseLimit())
 	}
 	if err != nil {
 		c.Error(errCorruptSketch) // cannot be: it has just been read whole
@@ -253,7 +306,7 @@ func cmdPFDebug(c *Ctx) {
 	if _, ok := c.sketchOf(ref, true); !ok {
 		return
 	}
-	s, err := c.sketchToChange(key, true)
+	s, err := c.sketchToChange(key, ref, true)
 	if err != nil {
 		c.Error(errCorruptSketch)
 		return

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/redoubtdb/redoubt/node/command"
+	"github.com/redoubtdb/redoubt/node/hyperloglog"
 )
 
 // TestPromotionIsRecordedByItsResult: when a HyperLogLog becomes too long for its sparse
@@ -54,6 +55,51 @@ func TestCountWhereNothingIsRecorded(t *testing.T) {
 	}
 	if s.ks.Digest() != before || !s.unit.Empty() || len(s.touched) > 0 {
 		t.Error("the string has changed")
+	}
+}
+
+// A corrupt source is found before the destination, which is merged in place, has changed.
+func TestFailedMergeChangesNothing(t *testing.T) {
+	s := newSubject(t, 1, testNow, 2)
+	s.strict = true
+	s.do(raw("PFADD", "union", "a"))
+	s.do(raw("PFDEBUG", "TODENSE", "union"))
+	s.do(raw("PFADD", "sound", "b", "c"))
+	s.do(raw("SET", "corrupt", string(hyperloglog.New())+"\x80"))
+
+	before := s.ks.Digest()
+	reply, _ := s.do(raw("PFMERGE", "union", "sound", "corrupt"))
+	if !strings.HasPrefix(string(reply), "-INVALIDOBJ") || s.ks.Digest() != before {
+		t.Errorf("reply %q; the data is unchanged: %v", reply, s.ks.Digest() == before)
+	}
+}
+
+// As in Redis, a short sketch that SET has stored becomes raw even if PFADD changes no register.
+func TestAddMakesTheStringRaw(t *testing.T) {
+	s := newSubject(t, 1, testNow, 2)
+	s.do(raw("SET", "p", string(hyperloglog.New())))
+	s.do(raw("PFADD", "p"))
+	if got, _ := s.do(raw("OBJECT", "ENCODING", "p")); string(got) != "$3\r\nraw\r\n" {
+		t.Errorf("encoding %q", got)
+	}
+}
+
+func TestAddOfKnownElementsNeedsNoUndo(t *testing.T) {
+	s := newSubject(t, 1, testNow, 2)
+	s.unmoved = true
+	s.do(raw("PFADD", "sparse", "a", "b"))
+	s.do(raw("PFADD", "dense", "a", "b"))
+	s.do(raw("PFDEBUG", "TODENSE", "dense"))
+
+	undo := s.ks.Undo()
+	undo.Begin()
+	defer undo.Commit()
+	before := undo.Bytes()
+	for _, key := range []string{"sparse", "dense"} {
+		s.do(raw("PFADD", key, "b", "a"))
+		if undo.Bytes() != before {
+			t.Fatalf("%s: the undo log has grown by %d bytes", key, undo.Bytes()-before)
+		}
 	}
 }
 

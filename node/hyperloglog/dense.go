@@ -8,6 +8,12 @@ const (
 	groupRegisters = 4
 )
 
+// getDense returns a dense register.
+func (s Sketch) getDense(register int) uint8 {
+	word := joinGroup(s[headerSize+register/groupRegisters*groupSize:])
+	return uint8(word>>(register%groupRegisters*registerBits)) & registerMax
+}
+
 // setDense raises a dense register to value and reports whether it was lower.
 func (s Sketch) setDense(register int, value uint8) bool {
 	group := s[headerSize+register/groupRegisters*groupSize:][:groupSize]
@@ -40,8 +46,31 @@ func addDensePortable(r *Registers, d *denseRegisters) {
 	}
 }
 
-// packDensePortable overwrites d with r.
-func packDensePortable(d *denseRegisters, r *Registers) {
+// mergeDensePortable raises each register of d to that of other, eight at a time.
+func mergeDensePortable(d, other *denseRegisters) {
+	const size = 2 * groupSize
+	load := func(b []byte) uint64 {
+		return uint64(binary.LittleEndian.Uint32(b)) | uint64(binary.LittleEndian.Uint16(b[4:]))<<32
+	}
+	for at := 0; at <= len(d)-size; at += size {
+		to := d[at : at+size]
+		ours, theirs := load(to), load(other[at:at+size])
+		word := maxOfEven(ours, theirs) | maxOfEven(ours>>registerBits, theirs>>registerBits)<<registerBits
+		binary.LittleEndian.PutUint32(to, uint32(word))
+		binary.LittleEndian.PutUint16(to[4:], uint16(word>>32))
+	}
+}
+
+// maxOfEven returns the larger of a and b in registers 0, 2, 4 and 6. The gaps between them take the borrows.
+func maxOfEven(a, b uint64) uint64 {
+	const even, signs = 0x03f03f03f03f, 0x040040040040
+	a, b = a&even, b&even
+	keep := (((a | signs) - b) & signs >> registerBits) * registerMax // the registers in which a >= b
+	return a&keep | b&^keep
+}
+
+// packDense overwrites d with r.
+func packDense(d *denseRegisters, r *Registers) {
 	for g := range registers / groupRegisters {
 		four, to := binary.LittleEndian.Uint32(r[g*groupRegisters:]), d[g*groupSize:][:groupSize]
 		word := four&0x3f | four&0x3f00>>2 | four&0x3f0000>>4 | four&0x3f000000>>6

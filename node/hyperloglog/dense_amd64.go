@@ -12,11 +12,11 @@ func addDense(r *Registers, d *denseRegisters) {
 	}
 }
 
-func packDense(d *denseRegisters, r *Registers) {
+func mergeDense(d, other *denseRegisters) {
 	if cpu.X86.HasAVX2 {
-		packDenseAVX2(d, r)
+		mergeDenseAVX2(d, other)
 	} else {
-		packDensePortable(d, r)
+		mergeDensePortable(d, other)
 	}
 }
 
@@ -24,4 +24,4 @@ func packDense(d *denseRegisters, r *Registers) {
 func addDenseAVX2(r *Registers, d *denseRegisters)
 
 //go:noescape
-func packDenseAVX2(d *denseRegisters, r *Registers)
+func mergeDenseAVX2(d, other *denseRegisters)

@@ -3,8 +3,8 @@
 #include "go_asm.h"
 #include "textflag.h"
 
-// Both loops convert between 24 dense bytes and 32 registers of one byte. In between,
-// each group of four registers is a 32-bit word.
+// Both loops take 32 registers at a time, which are 24 dense bytes. They expand each group of
+// four registers to a 32-bit word.
 
 #define BROADCAST(value, X, Y) \
 	MOVL $value, AX; \
@@ -51,29 +51,62 @@ loop:
 	VZEROUPPER
 	RET
 
-// Moves the low three bytes of each word to the start of its lane.
-DATA gather<>+0(SB)/8, $0x0908060504020100
-DATA gather<>+8(SB)/8, $0x808080800e0d0c0a
+// Like spread, but repeats the middle byte of each group. Each half of a word then has two whole registers.
+DATA halves<>+0(SB)/8, $0x0504040302010100
+DATA halves<>+8(SB)/8, $0x0b0a0a0908070706
+DATA halves<>+16(SB)/8, $0x0908080706050504
+DATA halves<>+24(SB)/8, $0x0f0e0e0d0c0b0b0a
+GLOBL halves<>(SB), RODATA|NOPTR, $32
+
+// Moves bytes 0, 1 and 3 of each word to the start of its lane.
+DATA gather<>+0(SB)/8, $0x0908070504030100
+DATA gather<>+8(SB)/8, $0x808080800f0d0c0b
 GLOBL gather<>(SB), RODATA|NOPTR, $16
 
-TEXT ·packDenseAVX2(SB), NOSPLIT, $0-16
+// Moves byte 2 of each word to where gather puts byte 1.
+DATA middles<>+0(SB)/8, $0x0a80800680800280
+DATA middles<>+8(SB)/8, $0x80808080800e8080
+GLOBL middles<>(SB), RODATA|NOPTR, $16
+
+// Joins the first three words of both lanes.
+DATA join<>+0(SB)/8, $0x0703060504020100
+GLOBL join<>(SB), RODATA|NOPTR, $8
+
+TEXT ·mergeDenseAVX2(SB), NOSPLIT, $0-16
 	MOVQ d+0(FP), DI
-	MOVQ r+8(FP), SI
+	MOVQ other+8(FP), SI
 	MOVQ $const_registers, CX
-	VBROADCASTI128 gather<>(SB), Y6
-	BROADCAST(0x40014001, X4, Y4) // a + b<<6 for each pair of bytes
-	BROADCAST(0x10000001, X5, Y5) // a + b<<12 for each pair of those
+	BROADCAST(0x03f0003f, X4, Y4) // the lower register of each half
+	BROADCAST(0xfc000fc0, X5, Y5) // the upper one
+	VMOVDQU halves<>(SB), Y6
+	VBROADCASTI128 gather<>(SB), Y7
+	VBROADCASTI128 middles<>(SB), Y8
+	VPMOVZXBD join<>(SB), Y9
 
 loop:
-	VMOVDQU (SI), Y0
-	VPMADDUBSW Y4, Y0, Y0
-	VPMADDWD Y5, Y0, Y0
+	VMOVDQU (DI), X0
+	VMOVDQU (SI), X1
+	VINSERTI128 $1, 8(DI), Y0, Y0
+	VINSERTI128 $1, 8(SI), Y1, Y1
 	VPSHUFB Y6, Y0, Y0
+	VPSHUFB Y6, Y1, Y1
+
+	VPAND Y4, Y0, Y2
+	VPAND Y4, Y1, Y3
+	VPAND Y5, Y0, Y0
+	VPAND Y5, Y1, Y1
+	VPMAXUW Y3, Y2, Y2
+	VPMAXUW Y1, Y0, Y0
+	VPOR Y2, Y0, Y0
+
+	VPSHUFB Y8, Y0, Y1
+	VPSHUFB Y7, Y0, Y0
+	VPOR Y1, Y0, Y0
+	VPERMD Y0, Y9, Y0
 	VEXTRACTI128 $1, Y0, X1
 	VMOVDQU X0, (DI)
-	VMOVQ X1, 12(DI)
-	VPEXTRD $2, X1, 20(DI)
-	ADDQ $32, SI
+	VMOVQ X1, 16(DI)
+	ADDQ $24, SI
 	ADDQ $24, DI
 	SUBQ $32, CX
 	JNZ loop

@@ -2,5 +2,5 @@
 
 package hyperloglog
 
-func addDense(r *Registers, d *denseRegisters)  { addDensePortable(r, d) }
-func packDense(d *denseRegisters, r *Registers) { packDensePortable(d, r) }
+func addDense(r *Registers, d *denseRegisters) { addDensePortable(r, d) }
+func mergeDense(d, other *denseRegisters)      { mergeDensePortable(d, other) }

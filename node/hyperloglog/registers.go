@@ -46,9 +46,9 @@ func (s Sketch) Merge(r *Registers, maxSparse int) (Sketch, error) {
 		}
 	}
 	if s.Dense() {
-		union := *r
-		addDense(&union, s.denseRegisters())
-		packDense(s.denseRegisters(), &union)
+		var packed denseRegisters
+		packDense(&packed, r)
+		mergeDense(s.denseRegisters(), &packed)
 	}
 	s.Invalidate()
 	return s, nil

@@ -101,6 +101,37 @@ func (s Sketch) set(register int, value uint8, maxSparse int) (Sketch, bool, err
 	return s, true, nil
 }
 
+// Covers reports whether Add would leave s unchanged. s must be dense.
+func (s Sketch) Covers(element []byte) bool {
+	register, rank := place(element)
+	return s.getDense(register) >= rank
+}
+
+// Absorb raises the registers of s, which must be dense, to those of other. The caller invalidates the cached
+// count. Error: ErrCorrupt; s is partly changed then, see Validate.
+func (s Sketch) Absorb(other Sketch) error {
+	if other.Dense() {
+		mergeDense(s.denseRegisters(), other.denseRegisters())
+		return nil
+	}
+	return other.eachRun(func(r run, first int) {
+		if r.value == 0 {
+			return
+		}
+		for i := range r.length {
+			s.setDense(first+i, r.value)
+		}
+	})
+}
+
+// Validate returns the error that reading all registers would return.
+func (s Sketch) Validate() error {
+	if s.Dense() {
+		return nil
+	}
+	return s.eachRun(func(run, int) {})
+}
+
 // Count estimates the number of different elements. Error: ErrCorrupt.
 func (s Sketch) Count() (uint64, error) {
 	if s.Dense() {

@@ -210,7 +210,7 @@ func TestCorruptRuns(t *testing.T) {
 		_, errCount := s.Count()
 		_, errDense := s.ToDense()
 		_, _, errPromoted := s.set(0, maxValue+1, 3000)
-		for _, err := range []error{errCount, errDense, errPromoted, r.Add(s)} {
+		for _, err := range []error{errCount, errDense, errPromoted, r.Add(s), s.Validate()} {
 			if !errors.Is(err, ErrCorrupt) {
 				t.Errorf("%s: %v", name, err)
 			}
@@ -271,7 +271,7 @@ func FuzzSketch(f *testing.F) {
 		count, errCount := s.Count()
 		d, errDense := s.ToDense()
 		errUnion := union.Add(s)
-		for _, err := range []error{errCount, errDense, errUnion} {
+		for _, err := range []error{errCount, errDense, errUnion, s.Validate()} {
 			if (err == nil) != (errCount == nil) || err != nil && !errors.Is(err, ErrCorrupt) {
 				t.Fatalf("%v, %v, %v", errCount, errDense, errUnion)
 			}

@@ -173,15 +173,7 @@ func (s Sketch) ToDense() (Sketch, error) {
 	d := make(Sketch, denseSize)
 	copy(d, s[:headerSize])
 	d[encodingAt] = encodingDense
-	err := s.eachRun(func(r run, first int) {
-		if r.value == 0 {
-			return
-		}
-		for i := range r.length {
-			d.setDense(first+i, r.value)
-		}
-	})
-	if err != nil {
+	if err := d.Absorb(s); err != nil {
 		return nil, err
 	}
 	return d, nil
