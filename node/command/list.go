@@ -87,13 +87,20 @@ func length(l *keyspace.List) int {
 	return l.Len()
 }
 
-// listEvent is the notification of an element added ("push") to or taken ("pop") from
-// an end.
-func listEvent(front bool, what string) string {
+// pushEvent is the notification of elements added to an end.
+func pushEvent(front bool) string {
 	if front {
-		return "l" + what
+		return "lpush"
 	}
-	return "r" + what
+	return "rpush"
+}
+
+// popEvent is the notification of elements taken from an end.
+func popEvent(front bool) string {
+	if front {
+		return "lpop"
+	}
+	return "rpop"
 }
 
 // push adds elements to an end, if existing only to a list that is there.
@@ -113,7 +120,7 @@ func push(c *Ctx, front, existing bool) {
 	l.Push(front, c.Args[2:]...)
 	c.EffectSelf()
 	c.Out.Int(int64(l.Len()))
-	c.Changed(EventList, listEvent(front, "push"), key)
+	c.Changed(EventList, pushEvent(front), key)
 }
 
 // popEnd is LPOP and RPOP.
@@ -185,7 +192,7 @@ func (c *Ctx) dropped(key []byte, l *keyspace.List, front bool, n int) {
 func (c *Ctx) removed(key []byte, l *keyspace.List, front bool, n int) {
 	l.Drop(front, n)
 	empty := c.db().DeleteIfEmpty(key)
-	c.Changed(EventList, listEvent(front, "pop"), key)
+	c.Changed(EventList, popEvent(front), key)
 	if empty {
 		c.event(EventGeneric, "del", key)
 	}

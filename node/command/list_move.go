@@ -54,8 +54,8 @@ func (c *Ctx) move(src *keyspace.List, from, to bool) {
 		c.overwrites(dstKey)
 		c.Out.Element(src.Rotate(from, to))
 		c.referElements(reply, srcKey, from, 1)
-		c.Changed(EventList, listEvent(to, "push"), srcKey)
-		c.event(EventList, listEvent(from, "pop"), srcKey)
+		c.Changed(EventList, pushEvent(to), srcKey)
+		c.event(EventList, popEvent(from), srcKey)
 		c.Effect(wordLMOVE, srcKey, dstKey, endWord(from), endWord(to))
 		return
 	}
@@ -74,7 +74,7 @@ func (c *Ctx) move(src *keyspace.List, from, to bool) {
 	c.Out.Element(e)
 	c.referElements(reply, srcKey, from, 1)
 	c.Effect(wordLMOVE, srcKey, dstKey, endWord(from), endWord(to))
-	c.Changed(EventList, listEvent(to, "push"), dstKey)
+	c.Changed(EventList, pushEvent(to), dstKey)
 	c.removed(srcKey, src, from, 1)
 }
 
