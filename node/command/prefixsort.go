@@ -59,9 +59,14 @@ func floatPrefix(f float64) uint64 {
 
 // bytesPrefix maps strings to prefixes in the order of bytes.Compare.
 func bytesPrefix(b []byte) uint64 {
-	var first [8]byte
-	copy(first[:], b)
-	return binary.BigEndian.Uint64(first[:])
+	if len(b) >= 8 {
+		return binary.BigEndian.Uint64(b)
+	}
+	var prefix uint64
+	for i, c := range b {
+		prefix |= uint64(c) << (56 - 8*uint(i))
+	}
+	return prefix
 }
 
 // reversedIf returns the prefix for a descending order, if that is asked for.

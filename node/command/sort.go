@@ -67,6 +67,27 @@ type sorting struct {
 	unsorted     bool     // the order of the key is kept
 	desc, alpha  bool
 	start, count int64 // LIMIT; a negative count is all
+
+	copies slab   // of elements and weights
+	common int    // bytes at the start of the alphabetical weights that are the same in all
+	key    []byte // the last one that a pattern has named
+}
+
+// slab makes many small copies with few allocations.
+type slab []byte
+
+// copyOf returns a copy of b, which is never nil.
+func (s *slab) copyOf(b []byte) []byte {
+	const first, largest = 256, 32 << 10
+	if len(b) > first {
+		return large.Clone(b, 0)
+	}
+	if len(b) >= cap(*s)-len(*s) {
+		*s = make([]byte, 0, min(2*cap(*s)+first, largest))
+	}
+	from := len(*s)
+	*s = append(*s, b...)
+	return (*s)[from:len(*s):len(*s)]
 }
 
 // sortee is an element with what it is compared by.
@@ -166,6 +187,7 @@ func sortCommand(c *Ctx, mayStore bool) {
 	case s.unsorted:
 		all = all[start:end]
 	case end-start > len(all)/4:
+		s.common = commonStart(all)
 		sortByPrefix(all, s.prefix, s.compare)
 		all = all[start:end]
 	default:
@@ -189,7 +211,7 @@ func (s *sorting) elements(ref keyspace.Ref) []sortee {
 	object := ref.Object()
 	all := make([]sortee, 0, object.Len())
 	add := func(e []byte) bool {
-		all = append(all, sortee{element: large.Append([]byte{}, e)})
+		all = append(all, sortee{element: s.copies.copyOf(e)})
 		return true
 	}
 	switch v := object.(type) {
@@ -216,15 +238,18 @@ func (s *sorting) weigh(c *Ctx, all []sortee) bool {
 		e := &all[i]
 		weight, found := e.element, true
 		if s.by != nil {
-			weight, found = c.bySortPattern(s.by, e.element)
+			weight, found = s.byPattern(c, s.by, e.element)
 		}
 		switch {
 		case !found:
 		case s.alpha:
-			e.weight = weight
-			if s.by != nil {
-				e.weight = append(make([]byte, 0, len(weight)+1), weight...) // never nil
+			if s.store == nil {
+				weight = cString(weight) // Redis compares with strcoll, unless it stores the result
 			}
+			if s.by != nil {
+				weight = s.copies.copyOf(weight)
+			}
+			e.weight = weight
 		default:
 			var ok bool
 			e.score, ok = resp.ParseSortWeight(weight)
@@ -234,8 +259,26 @@ func (s *sorting) weigh(c *Ctx, all []sortee) bool {
 	return good
 }
 
-// compare orders two elements as Redis does: equal numbers by the elements' bytes;
-// text by the C locale's order, which ends at a NUL, unless it is stored.
+// commonStart is how many bytes all alphabetical weights share at their start, as in "user:1" and "user:2".
+func commonStart(all []sortee) int {
+	var common []byte
+	for i := range all {
+		switch weight := all[i].weight; {
+		case weight == nil:
+		case common == nil:
+			common = weight
+		default:
+			n := 0
+			for n < len(common) && n < len(weight) && common[n] == weight[n] {
+				n++
+			}
+			common = common[:n]
+		}
+	}
+	return len(common)
+}
+
+// compare orders two elements as Redis does: equal numbers by the elements' bytes, and text by its bytes.
 func (s *sorting) compare(a, b sortee) int {
 	var n int
 	switch {
@@ -245,10 +288,8 @@ func (s *sorting) compare(a, b sortee) int {
 		}
 	case s.by != nil && (a.weight == nil || b.weight == nil):
 		n = cmp.Compare(presence(a.weight), presence(b.weight))
-	case s.store != nil:
-		n = bytes.Compare(a.weight, b.weight)
 	default:
-		n = bytes.Compare(cString(a.weight), cString(b.weight))
+		n = bytes.Compare(a.weight, b.weight)
 	}
 	if s.desc {
 		return -n
@@ -261,10 +302,10 @@ func (s *sorting) prefix(e *sortee) uint64 {
 	switch {
 	case !s.alpha:
 		return reversedIf(s.desc, floatPrefix(e.score))
-	case s.store != nil:
-		return reversedIf(s.desc, bytesPrefix(e.weight))
+	case e.weight == nil:
+		return reversedIf(s.desc, 0)
 	}
-	return reversedIf(s.desc, bytesPrefix(cString(e.weight)))
+	return reversedIf(s.desc, bytesPrefix(e.weight[s.common:]))
 }
 
 func presence(weight []byte) int {
@@ -367,7 +408,7 @@ func (s *sorting) each(c *Ctx, all []sortee, fn func(value []byte, found bool)) 
 			fn(all[i].element, true)
 		}
 		for _, pattern := range s.get {
-			fn(c.bySortPattern(pattern, all[i].element))
+			fn(s.byPattern(c, pattern, all[i].element))
 		}
 	}
 }
@@ -383,7 +424,7 @@ func (s *sorting) storeResult(c *Ctx, all []sortee) {
 		if !found {
 			value = nil
 		}
-		values = append(values, large.Append([]byte{}, value))
+		values = append(values, s.copies.copyOf(value))
 	})
 	_, existed := c.LookupWrite(s.store)
 	if existed {
@@ -406,10 +447,10 @@ func (s *sorting) storeResult(c *Ctx, all []sortee) {
 	c.Out.Int(int64(len(values)))
 }
 
-// bySortPattern looks up what a pattern of BY or GET names for an element: the string
+// byPattern looks up what a pattern of BY or GET names for an element: the string
 // at the key that the element makes of the pattern, or with "->" a field of the hash
 // there; "#" is the element itself. The value is valid until the next change.
-func (c *Ctx) bySortPattern(pattern, element []byte) ([]byte, bool) {
+func (s *sorting) byPattern(c *Ctx, pattern, element []byte) ([]byte, bool) {
 	if string(pattern) == "#" {
 		return element, true
 	}
@@ -421,8 +462,10 @@ func (c *Ctx) bySortPattern(pattern, element []byte) ([]byte, bool) {
 	if i := bytes.Index(pattern[star+1:], []byte("->")); i >= 0 && star+1+i+2 < len(pattern) {
 		name, field = pattern[:star+1+i], pattern[star+1+i+2:]
 	}
-	key := slices.Concat(name[:star], element, name[star+1:])
-	ref, found := c.LookupRead(key)
+	s.key = append(s.key[:0], name[:star]...)
+	s.key = large.Append(s.key, element)
+	s.key = append(s.key, name[star+1:]...)
+	ref, found := c.LookupRead(s.key)
 	switch {
 	case !found:
 		return nil, false
