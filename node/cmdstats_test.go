@@ -106,6 +106,9 @@ func TestInfoFieldsSayOneThing(t *testing.T) {
 		if before, twice := seen[name]; ok && twice && before != value && name != "module" { // a list, as in Redis
 			t.Errorf("%s is %s and %s", name, before, value)
 		}
+		if strings.HasSuffix(value, " Value>") {
+			t.Errorf("%s has a type that INFO cannot format: %s", name, value)
+		}
 		seen[name] = value
 	}
 	if seen["role"] != "master" {

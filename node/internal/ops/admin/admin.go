@@ -59,7 +59,8 @@ type Admin struct {
 	engine *engine.Engine
 	server *server.Server
 	defrag *defrag.Defragmenter
-	runID  string
+
+	runID, replID, buildID string
 
 	rates       rates
 	heapAtStart uint64 // bytes, before there was data
@@ -74,7 +75,10 @@ type Admin struct {
 func New(n Node, e *engine.Engine, s *server.Server, d *defrag.Defragmenter, cfg Config) *Admin {
 	var id [20]byte
 	rand.Read(id[:])
-	return &Admin{cfg: cfg, node: n, engine: e, server: s, defrag: d, runID: hex.EncodeToString(id[:]), heapAtStart: HeapBytes()}
+	return &Admin{
+		cfg: cfg, node: n, engine: e, server: s, defrag: d, heapAtStart: HeapBytes(),
+		runID: hex.EncodeToString(id[:]), replID: replicationID(cfg), buildID: buildID(cfg.Version),
+	}
 }
 
 // Wait waits for the work that commands have left in the background.

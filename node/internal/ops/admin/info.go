@@ -1,17 +1,17 @@
 package admin
 
 import (
-	"bytes"
+	"cmp"
 	"fmt"
 	"maps"
 	"os"
 	"runtime"
 	"runtime/debug"
 	"slices"
-	"strconv"
 	"strings"
 	"sync"
 	"time"
+	"unsafe"
 
 	"golang.org/x/sys/unix"
 
@@ -74,31 +74,6 @@ var infoSections = []infoSection{
 	{"redoubt", "Redoubt", infoRedoubt, false},
 }
 
-type infoWriter struct {
-	text   []byte
-	peer   engine.Peer // who asks
-	status Status
-}
-
-var infoWriters = sync.Pool{New: func() any { return new(infoWriter) }}
-
-func (w *infoWriter) field(name string, value any) {
-	b := append(append(w.text, name...), ':')
-	switch v := value.(type) { // INFO has hundreds of fields, and fmt is slow
-	case string:
-		b = append(b, v...)
-	case int:
-		b = strconv.AppendInt(b, int64(v), 10)
-	case int64:
-		b = strconv.AppendInt(b, v, 10)
-	case uint64:
-		b = strconv.AppendUint(b, v, 10)
-	default:
-		b = fmt.Append(b, v)
-	}
-	w.text = append(b, '\r', '\n')
-}
-
 // info answers the sections asked for. What it tells of the data is
 // statistics, not data: it is not held back until a commit, nor by a command that takes its
 // time, so that an operator can look at a node that waits for its quorum or is busy.
@@ -119,22 +94,23 @@ func info(x *command.Ctx) {
 		if !all && (!usual || s.extra) && !slices.Contains(asked, s.name) {
 			continue
 		}
-		if len(w.text) > 0 {
-			w.text = append(w.text, "\r\n"...)
-		}
-		w.text = append(w.text, "# "+s.title+"\r\n"...)
+		w.section(s.title)
 		s.write(w, a, v)
 	}
-	x.Out.Verbatim("txt", string(w.text))
+	x.Out.Verbatim("txt", unsafe.String(unsafe.SliceData(w.text), len(w.text))) // which copies it
 }
 
-var buildInfo = sync.OnceValues(debug.ReadBuildInfo)
+var revision = sync.OnceValues(func() (sha1 string, dirty int) {
+	build, _ := debug.ReadBuildInfo()
+	return gitRevision(build)
+})
+
+var processID = os.Getpid()
 
 func infoServer(w *infoWriter, a *Admin, _ *engine.View) {
 	up := time.Since(a.engine.Started())
 	w.field("redis_version", engine.RedisVersion)
-	build, _ := buildInfo()
-	sha1, dirty := gitRevision(build)
+	sha1, dirty := revision()
 	w.field("redis_git_sha1", sha1)
 	w.field("redis_git_dirty", dirty)
 	w.field("redoubt_version", a.cfg.Version)
@@ -142,7 +118,7 @@ func infoServer(w *infoWriter, a *Admin, _ *engine.View) {
 	w.field("os", osName())
 	w.field("arch_bits", 32<<(^uint(0)>>63))
 	w.field("go_version", runtime.Version())
-	w.field("process_id", os.Getpid())
+	w.field("process_id", processID)
 	w.field("run_id", a.runID)
 	infoListeners(w)
 	w.field("server_time_usec", time.Now().UnixMicro())
@@ -165,7 +141,7 @@ func infoListeners(w *infoWriter) {
 		port int
 	}{{"tcp", s.Port}, {"tls", s.TLSPort}} {
 		if l.port != 0 {
-			w.field(fmt.Sprintf("listener%d", i), fmt.Sprintf("name=%s,bind=%s,port=%d", l.name, s.Bind, l.port))
+			w.end(fmt.Appendf(w.text, "listener%d:name=%s,bind=%s,port=%d", i, l.name, s.Bind, l.port))
 			i++
 		}
 	}
@@ -194,22 +170,22 @@ func infoMemory(w *infoWriter, a *Admin, v *engine.View) {
 	r := a.memoryReport(v)
 	field := func(name string, bytes uint64) {
 		w.field(name, bytes)
-		w.field(name+"_human", Human(bytes))
+		w.human(name+"_human", bytes)
 	}
 	field("used_memory", r.used)
 	field("used_memory_rss", r.rss)
 	field("used_memory_peak", r.usedPeak)
-	w.field("used_memory_peak_perc", fmt.Sprintf("%.2f%%", 100*ratio(r.used, r.usedPeak)))
+	w.percent("used_memory_peak_perc", 100*ratio(r.used, r.usedPeak))
 	w.field("used_memory_overhead", r.overhead())
 	w.field("used_memory_startup", r.startup)
 	w.field("used_memory_dataset", r.dataset)
-	w.field("used_memory_dataset_perc", fmt.Sprintf("%.2f%%", 100*float64(r.dataset)/float64(r.net())))
+	w.percent("used_memory_dataset_perc", 100*float64(r.dataset)/float64(r.net()))
 	w.field("allocator_allocated", r.heap)
 	w.field("allocator_active", r.active)
 	w.field("allocator_resident", r.resident)
 	field("total_system_memory", uint64(r.system))
 	over := func(name string, of, than uint64) {
-		w.field(name+"_ratio", fmt.Sprintf("%.2f", ratio(of, than)))
+		w.decimal(name+"_ratio", ratio(of, than))
 		w.field(name+"_bytes", int64(of)-int64(than))
 	}
 	over("allocator_frag", r.active, r.heap)
@@ -219,7 +195,7 @@ func infoMemory(w *infoWriter, a *Admin, v *engine.View) {
 	w.field("mem_clients_normal", r.clients)
 	infoScripts(w, v)
 	w.field("maxmemory", a.engine.Limits.Memory.Load())
-	w.field("maxmemory_human", Human(uint64(a.engine.Limits.Memory.Load())))
+	w.human("maxmemory_human", uint64(a.engine.Limits.Memory.Load()))
 	w.field("maxmemory_policy", v.MaxMemoryPolicy)
 	w.field("mem_allocator", "go")
 	infoBuffers(w, &r)
@@ -232,17 +208,17 @@ func infoScripts(w *infoWriter, v *engine.View) {
 	lua, source, f := uint64(v.Scripts.Held), uint64(v.Scripts.Source), &v.Functions
 	w.field("used_memory_lua", lua)
 	w.field("used_memory_vm_eval", lua)
-	w.field("used_memory_lua_human", Human(lua))
+	w.human("used_memory_lua_human", lua)
 	w.field("used_memory_scripts_eval", source)
 	w.field("number_of_cached_scripts", v.Scripts.Known)
 	w.field("number_of_functions", f.Functions)
 	w.field("number_of_libraries", f.Libraries)
 	w.field("used_memory_vm_functions", f.Held)
 	w.field("used_memory_vm_total", lua+uint64(f.Held))
-	w.field("used_memory_vm_total_human", Human(lua+uint64(f.Held)))
+	w.human("used_memory_vm_total_human", lua+uint64(f.Held))
 	w.field("used_memory_functions", f.Source)
 	w.field("used_memory_scripts", source+uint64(f.Source))
-	w.field("used_memory_scripts_human", Human(source+uint64(f.Source)))
+	w.human("used_memory_scripts_human", source+uint64(f.Source))
 }
 
 func infoPersistence(w *infoWriter, a *Admin, v *engine.View) {
@@ -256,7 +232,7 @@ func infoPersistence(w *infoWriter, a *Admin, v *engine.View) {
 		w.field("loading_start_time", p.Started)
 		w.field("loading_total_bytes", p.TotalBytes)
 		w.field("loading_loaded_bytes", p.LoadedBytes)
-		w.field("loading_loaded_perc", fmt.Sprintf("%.2f", p.Percent))
+		w.decimal("loading_loaded_perc", p.Percent)
 		w.field("loading_eta_seconds", p.SecondsLeft)
 		if p.Phase != "" {
 			w.field("loading_phase", p.Phase)
@@ -281,8 +257,8 @@ func infoStats(w *infoWriter, a *Admin, v *engine.View) {
 	w.field("instantaneous_ops_per_sec", int64(commands))
 	w.field("total_net_input_bytes", st.NetInput.Load())
 	w.field("total_net_output_bytes", st.NetOutput.Load())
-	w.field("instantaneous_input_kbps", fmt.Sprintf("%.2f", input/1024))
-	w.field("instantaneous_output_kbps", fmt.Sprintf("%.2f", output/1024))
+	w.decimal("instantaneous_input_kbps", input/1024)
+	w.decimal("instantaneous_output_kbps", output/1024)
 	w.field("rejected_connections", st.Rejected.Load())
 	w.field("expired_subkeys", v.ExpiredFields)
 	w.field("expired_keys", v.Expired)
@@ -327,8 +303,8 @@ func infoCPU(w *infoWriter, _ *Admin, _ *engine.View) {
 	if unix.Getrusage(unix.RUSAGE_SELF, &u) != nil {
 		return
 	}
-	w.field("used_cpu_sys", fmt.Sprintf("%d.%06d", u.Stime.Sec, u.Stime.Usec))
-	w.field("used_cpu_user", fmt.Sprintf("%d.%06d", u.Utime.Sec, u.Utime.Usec))
+	w.seconds("used_cpu_sys", u.Stime)
+	w.seconds("used_cpu_user", u.Utime)
 	infoChildren(w)
 }
 
@@ -368,7 +344,7 @@ func infoCluster(w *infoWriter, _ *Admin, _ *engine.View) {
 
 func infoKeyspace(w *infoWriter, _ *Admin, v *engine.View) {
 	for _, db := range v.DBs {
-		w.field(fmt.Sprintf("db%d", db.ID), fmt.Sprintf("keys=%d,expires=%d,avg_ttl=%d,subexpiry=%d", db.Keys, db.Expires, db.AvgTTL, db.ExpiringHashes))
+		w.end(fmt.Appendf(w.text, "db%d:keys=%d,expires=%d,avg_ttl=%d,subexpiry=%d", db.ID, db.Keys, db.Expires, db.AvgTTL, db.ExpiringHashes))
 	}
 }
 
@@ -377,14 +353,10 @@ func infoRedoubt(w *infoWriter, a *Admin, v *engine.View) {
 	w.field("shard", fmt.Sprintf("%04d", a.cfg.Shard))
 	w.field("node_id", a.cfg.NodeID)
 	w.field("availability_zone", a.cfg.Zone)
-	w.field("node_role", a.engine.Role())
+	w.field("node_role", a.engine.Role().String())
 	// Clients make one map of all sections: behind Replication role is what Redis calls it there.
-	role := a.engine.Role().String()
-	if _, rest, told := bytes.Cut(w.text, []byte("\r\nrole:")); told {
-		role = string(rest[:bytes.IndexByte(rest, '\r')])
-	}
-	w.field("role", role)
-	a.node.Details(w.field, v)
+	w.field("role", cmp.Or(w.role, a.engine.Role().String()))
+	a.node.Details(w.detail, v)
 }
 
 // infoFresh is a part of INFO stats.
@@ -398,6 +370,6 @@ func infoFresh(w *infoWriter, a *Admin) {
 
 func infoModules(w *infoWriter, _ *Admin, _ *engine.View) {
 	for _, m := range engine.BuiltInModules {
-		w.field("module", fmt.Sprintf("name=%s,ver=%d,api=1,filters=0,usedby=[],using=[],options=[]", m.Name, m.Version))
+		w.end(fmt.Appendf(w.begin("module"), "name=%s,ver=%d,api=1,filters=0,usedby=[],using=[],options=[]", m.Name, m.Version))
 	}
 }

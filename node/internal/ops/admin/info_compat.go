@@ -18,18 +18,16 @@ import (
 // is always 0 or -1 counts what a node does not do: it forks no process, writes no file, defragments and evicts
 // nothing, has no event loop and no replication stream.
 
-func (w *infoWriter) always(value any, names string) {
-	for name := range strings.FieldsSeq(names) {
-		w.field(name, value)
-	}
-}
-
 var executable = sync.OnceValues(os.Executable)
 
-func infoBuild(w *infoWriter, a *Admin) {
+func buildID(version string) string {
 	id := fnv.New64a()
-	fmt.Fprint(id, a.cfg.Version)
-	w.field("redis_build_id", fmt.Sprintf("%x", id.Sum64()))
+	fmt.Fprint(id, version)
+	return fmt.Sprintf("%x", id.Sum64())
+}
+
+func infoBuild(w *infoWriter, a *Admin) {
+	w.field("redis_build_id", a.buildID)
 	w.field("monotonic_clock", "POSIX clock_gettime")
 	w.field("multiplexing_api", "epoll")
 	w.field("atomicvar_api", "sync/atomic")
@@ -58,15 +56,15 @@ func infoWaiting(w *infoWriter, a *Admin, v *engine.View) {
 	w.field("pubsub_clients", v.PubSub.Clients)
 	w.field("watching_clients", v.Watches.Clients)
 	w.field("total_watched_keys", v.Watches.Keys)
-	w.always(0, "cluster_connections")
+	w.always("0", "cluster_connections")
 }
 
 func infoBuffers(w *infoWriter, r *memoryReport) {
 	w.field("mem_replication_backlog", r.queue)
 	w.field("mem_total_replication_buffers", r.queue)
 	w.field("mem_not_counted_for_evict", 0) // maxmemory bounds all of used_memory
-	w.always(0, "mem_clients_slaves mem_cluster_links mem_aof_buffer lazyfree_pending_objects lazyfreed_objects")
-	w.always(0, "allocator_muzzy mem_overhead_db_hashtable_rehashing") // tables grow in place
+	w.always("0", "mem_clients_slaves", "mem_cluster_links", "mem_aof_buffer", "lazyfree_pending_objects", "lazyfreed_objects")
+	w.always("0", "allocator_muzzy", "mem_overhead_db_hashtable_rehashing") // tables grow in place
 }
 
 // infoSnapshots tells of the newest snapshot what Redis tells of its last RDB file.
@@ -88,20 +86,20 @@ func infoSnapshots(w *infoWriter, a *Admin, v *engine.View) {
 	}
 	w.field("rdb_current_bgsave_time_sec", running)
 	w.field("rdb_saves", s.Made)
-	w.always(-1, "aof_last_rewrite_time_sec aof_current_rewrite_time_sec")
-	w.always(0, `current_cow_peak current_cow_size current_cow_size_age current_save_keys_processed current_save_keys_total
-		rdb_last_cow_size rdb_last_load_keys_expired aof_rewrite_scheduled aof_rewrites aof_rewrites_consecutive_failures aof_last_cow_size
-		module_fork_in_progress module_fork_last_cow_size`)
+	w.always("-1", "aof_last_rewrite_time_sec", "aof_current_rewrite_time_sec")
+	w.always("0", "current_cow_peak", "current_cow_size", "current_cow_size_age", "current_save_keys_processed", "current_save_keys_total",
+		"rdb_last_cow_size", "rdb_last_load_keys_expired", "aof_rewrite_scheduled", "aof_rewrites", "aof_rewrites_consecutive_failures",
+		"aof_last_cow_size", "module_fork_in_progress", "module_fork_last_cow_size")
 	// The append-only file is the log's newest part, in etcd, which a primary appends to.
 	w.field("aof_current_size", w.status.HeadBytes)
 	w.field("aof_buffer_length", w.status.QueuedBytes)
-	w.always(0, "aof_base_size aof_pending_rewrite aof_pending_bio_fsync aof_delayed_fsync")
+	w.always("0", "aof_base_size", "aof_pending_rewrite", "aof_pending_bio_fsync", "aof_delayed_fsync")
 }
 
 func infoWork(w *infoWriter, a *Admin, v *engine.View) {
 	w.field("total_reads_processed", a.server.Stats.Reads.Load())
 	w.field("total_writes_processed", a.server.Stats.Writes.Load())
-	w.field("expired_stale_perc", fmt.Sprintf("%.2f", 100*v.Expiry.Stale))
+	w.decimal("expired_stale_perc", 100*v.Expiry.Stale)
 	w.field("expired_time_cap_reached_count", v.Expiry.Capped)
 	w.field("expire_cycle_cpu_milliseconds", v.Expiry.Took.Milliseconds())
 	inCommands, dumps := time.Duration(0), uint64(0)
@@ -114,11 +112,12 @@ func infoWork(w *infoWriter, a *Admin, v *engine.View) {
 	w.field("dump_payload_sanitizations", dumps)
 	w.field("eventloop_duration_sum", inCommands.Microseconds())
 	w.field("eventloop_duration_cmd_sum", inCommands.Microseconds())
-	w.always("0.00", "instantaneous_input_repl_kbps instantaneous_output_repl_kbps")
-	w.always(0, `total_net_repl_input_bytes total_net_repl_output_bytes sync_full sync_partial_ok sync_partial_err slave_expires_tracked_keys
-		total_eviction_exceeded_time current_eviction_exceeded_time latest_fork_usec total_forks migrate_cached_sockets
-		unexpected_error_replies io_threaded_reads_processed io_threaded_writes_processed reply_buffer_shrinks reply_buffer_expands
-		eventloop_cycles instantaneous_eventloop_cycles_per_sec instantaneous_eventloop_duration_usec`)
+	w.always("0.00", "instantaneous_input_repl_kbps", "instantaneous_output_repl_kbps")
+	w.always("0", "total_net_repl_input_bytes", "total_net_repl_output_bytes", "sync_full", "sync_partial_ok", "sync_partial_err",
+		"slave_expires_tracked_keys", "total_eviction_exceeded_time", "current_eviction_exceeded_time", "latest_fork_usec",
+		"total_forks", "migrate_cached_sockets", "unexpected_error_replies", "io_threaded_reads_processed",
+		"io_threaded_writes_processed", "reply_buffer_shrinks", "reply_buffer_expands", "eventloop_cycles",
+		"instantaneous_eventloop_cycles_per_sec", "instantaneous_eventloop_duration_usec")
 }
 
 // infoLink tells of the way from a replica to its primary, which leads by etcd. One that brings nothing for
@@ -148,14 +147,14 @@ func infoLink(w *infoWriter, a *Admin, r Replication) {
 func infoBacklog(w *infoWriter) {
 	w.field("master_replid2", strings.Repeat("0", 40))
 	w.field("second_repl_offset", -1)
-	w.always(0, "repl_backlog_active repl_backlog_size repl_backlog_first_byte_offset repl_backlog_histlen")
+	w.always("0", "repl_backlog_active", "repl_backlog_size", "repl_backlog_first_byte_offset", "repl_backlog_histlen")
 }
 
 func infoChildren(w *infoWriter) {
 	var u unix.Rusage
 	if unix.Getrusage(unix.RUSAGE_CHILDREN, &u) == nil {
-		w.field("used_cpu_sys_children", fmt.Sprintf("%d.%06d", u.Stime.Sec, u.Stime.Usec))
-		w.field("used_cpu_user_children", fmt.Sprintf("%d.%06d", u.Utime.Sec, u.Utime.Usec))
+		w.seconds("used_cpu_sys_children", u.Stime)
+		w.seconds("used_cpu_user_children", u.Utime)
 	}
 }
 

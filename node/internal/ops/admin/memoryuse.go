@@ -1,7 +1,6 @@
 package admin
 
 import (
-	"fmt"
 	"os"
 	runtimemetrics "runtime/metrics"
 	"strconv"
@@ -129,15 +128,17 @@ func ratio(a, b uint64) float64 {
 }
 
 // Human prints bytes as Redis does: 1.50M.
-func Human(n uint64) string {
-	f, units := float64(n), []string{"K", "M", "G", "T"}
+func Human(n uint64) string { return string(appendHuman(nil, n)) }
+
+func appendHuman(b []byte, n uint64) []byte {
 	if n < 1024 {
-		return strconv.FormatUint(n, 10) + "B"
+		return append(strconv.AppendUint(b, n, 10), 'B')
 	}
-	i := -1
+	const units = "KMGT"
+	f, i := float64(n), -1
 	for f >= 1024 && i < len(units)-1 {
 		f /= 1024
 		i++
 	}
-	return fmt.Sprintf("%.2f%s", f, units[i])
+	return append(appendDecimal(b, f), units[i])
 }

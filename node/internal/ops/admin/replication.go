@@ -121,7 +121,8 @@ func infoReplication(w *infoWriter, a *Admin, v *engine.View) {
 	state := a.node.Replication()
 	if state.Primary {
 		replicas := a.connected(state.Replicas)
-		w.field("role", "master")
+		w.role = "master"
+		w.field("role", w.role)
 		w.field("connected_slaves", len(replicas))
 		committed := state.Committed
 		for i, r := range replicas {
@@ -136,8 +137,12 @@ func infoReplication(w *infoWriter, a *Admin, v *engine.View) {
 			w.field("slave"+formatSeq(uint64(i)), "ip="+host+",port="+port+",state=online,offset="+formatSeq(r.Applied)+
 				",lag="+formatSeq(lag)+",id="+r.ID+",az="+r.AZ+",behind_entries="+formatSeq(behind))
 		}
-		w.field("master_failover_state", map[bool]string{false: "no-failover", true: "failover-in-progress"}[v.Leaving])
-		w.field("master_replid", a.replicationID())
+		failover := "no-failover"
+		if v.Leaving {
+			failover = "failover-in-progress"
+		}
+		w.field("master_failover_state", failover)
+		w.field("master_replid", a.replID)
 		w.field("master_repl_offset", committed)
 		infoBacklog(w)
 		return
@@ -149,7 +154,8 @@ func infoReplication(w *infoWriter, a *Admin, v *engine.View) {
 			up = "up"
 		}
 	}
-	w.field("role", "slave")
+	w.role = "slave"
+	w.field("role", w.role)
 	w.field("master_host", host)
 	w.field("master_port", port)
 	w.field("master_link_status", up)
@@ -159,7 +165,7 @@ func infoReplication(w *infoWriter, a *Admin, v *engine.View) {
 	w.field("replica_lag_entries", state.LagEntries)
 	w.field("replica_lag_ms", state.LagMillis)
 	w.field("connected_slaves", 0)
-	w.field("master_replid", a.replicationID())
+	w.field("master_replid", a.replID)
 	w.field("master_repl_offset", a.engine.AppliedSeq())
 	infoBacklog(w)
 }
@@ -178,8 +184,8 @@ func reached(p engine.Peer, address, tlsAddress string) (host, port string) {
 
 // replicationID names the shard's one history, in the place of Redis's
 // replication id.
-func (a *Admin) replicationID() string {
-	sum := sha256.Sum256(fmt.Appendf(nil, "%s/%04d", a.cfg.Cluster, a.cfg.Shard))
+func replicationID(cfg Config) string {
+	sum := sha256.Sum256(fmt.Appendf(nil, "%s/%04d", cfg.Cluster, cfg.Shard))
 	return hex.EncodeToString(sum[:20])
 }
 
