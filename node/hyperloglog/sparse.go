@@ -1,6 +1,7 @@
 package hyperloglog
 
 import (
+	"encoding/binary"
 	"slices"
 	"strconv"
 )
@@ -117,7 +118,17 @@ var runLengths = func() (lengths [256]uint16) {
 // Nearly all the time that a sparse sketch takes is spent here.
 func (s Sketch) findRun(register int) (at, before, first int) {
 	at, before = headerSize, headerSize
+	single := at // runs before it are taken one by one
 	for at < len(s) {
+		if at >= single && at+8 <= len(s) {
+			length, ok := lengthOfEight(binary.LittleEndian.Uint64(s[at:]))
+			if ok && register >= first+length {
+				at, before, first = at+8, at+7, first+length
+				continue
+			}
+			single = at + 8
+		}
+
 		b := s[at]
 		length, size := int(runLengths[b]), 1
 		if b&(valueFlag|longZeroFlag) == longZeroFlag && at+1 < len(s) {
@@ -132,6 +143,18 @@ func (s Sketch) findRun(register int) (at, before, first int) {
 		first += length
 	}
 	return at, before, first
+}
+
+// lengthOfEight is the total length of eight runs of one byte each. It returns false if a run has two bytes.
+func lengthOfEight(runs uint64) (length int, ok bool) {
+	const each, eachPair = 0x0101010101010101, 0x0001000100010001
+	values := runs >> 7 & each
+	longZeros := runs >> 6 & each &^ values
+
+	// A run of zeros has its length less one in six bits, and a run of a value in the lowest two of them.
+	lengths := runs & (0x3f * each) &^ (values * 0x3c)
+	pairs := (lengths + lengths>>8) & (0xff * eachPair)
+	return int(pairs*eachPair>>48) + 8, longZeros == 0
 }
 
 // joinRuns makes one of runs of the same value that follow each other, near at.
