@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"math/rand/v2"
 	"slices"
+	"sync"
 
 	"github.com/redoubtdb/redoubt/internal/base/large"
 	"github.com/redoubtdb/redoubt/node/keyspace"
@@ -68,9 +69,28 @@ type sorting struct {
 	desc, alpha  bool
 	start, count int64 // LIMIT; a negative count is all
 
-	copies slab   // of elements and weights
 	common int    // bytes at the start of the alphabetical weights that are the same in all
 	key    []byte // the last one that a pattern has named
+	*sortMemory
+}
+
+// sortMemory is reused, because collecting it as garbage would take a third of a SORT's time.
+type sortMemory struct {
+	sortees []sortee
+	copies  slab // of elements and weights
+}
+
+var sortMemories = sync.Pool{New: func() any { return new(sortMemory) }}
+
+// release keeps the memory for the next SORT, unless it is large.
+func (m *sortMemory) release() {
+	const mostSortees = 16 << 10
+	if cap(m.sortees) > mostSortees {
+		return
+	}
+	clear(m.sortees)
+	m.sortees, m.copies = m.sortees[:0], m.copies[:0]
+	sortMemories.Put(m)
 }
 
 // slab makes many small copies with few allocations.
@@ -169,6 +189,9 @@ func sortCommand(c *Ctx, mayStore bool) {
 		// A set has no order that a replica would share.
 		s.unsorted, s.alpha, s.by = false, true, nil
 	}
+
+	s.sortMemory = sortMemories.Get().(*sortMemory)
+	defer s.release()
 	var all []sortee
 	if found {
 		if z := ref.ZSet(); z != nil {
@@ -209,7 +232,7 @@ func sortable(t keyspace.Type) bool {
 // is all that DESC means when nothing is sorted.
 func (s *sorting) elements(ref keyspace.Ref) []sortee {
 	object := ref.Object()
-	all := make([]sortee, 0, object.Len())
+	all := slices.Grow(s.sortees, object.Len())
 	add := func(e []byte) bool {
 		all = append(all, sortee{element: s.copies.copyOf(e)})
 		return true
@@ -228,6 +251,7 @@ func (s *sorting) elements(ref keyspace.Ref) []sortee {
 	if s.unsorted && s.desc && ref.Type() != keyspace.TypeSet {
 		slices.Reverse(all)
 	}
+	s.sortees = all
 	return all
 }
 
