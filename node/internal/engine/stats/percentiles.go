@@ -2,7 +2,6 @@ package stats
 
 import (
 	"errors"
-	"fmt"
 	"strconv"
 	"strings"
 
@@ -54,11 +53,15 @@ func parsePercentiles(v string) (percentiles, error) {
 
 // of tells the percentiles of a histogram in microseconds, as INFO does.
 func (ps percentiles) of(h *histogram) string {
-	parts := make([]string, len(ps))
+	text := make([]byte, 0, 64)
 	for i, p := range ps {
-		parts[i] = fmt.Sprintf("p%s=%.3f", percentileName(p), float64(h.percentile(p).Nanoseconds())/1000)
+		if i > 0 {
+			text = append(text, ',')
+		}
+		text = append(text, "p"+percentileName(p)+"="...)
+		text = strconv.AppendFloat(text, float64(h.percentile(p).Nanoseconds())/1000, 'f', 3, 64)
 	}
-	return strings.Join(parts, ",")
+	return string(text)
 }
 
 // Percentiles are those that INFO latencystats tells.
