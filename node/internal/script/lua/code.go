@@ -88,6 +88,17 @@ type instruction struct {
 	c  int32
 }
 
+// packed is an instruction in one word, which takes one of the processor's registers instead of four.
+// Its methods assume little-endian byte order.
+type packed uint64
+
+func (in *instruction) packed() packed { return *(*packed)(unsafe.Pointer(in)) }
+
+func (in packed) op() opcode { return opcode(in) }
+func (in packed) a() uint8   { return uint8(in >> 8) }
+func (in packed) b() uint16  { return uint16(in >> 16) }
+func (in packed) c() int32   { return int32(in >> 32) }
+
 // Proto is a compiled function. It is immutable.
 type Proto struct {
 	code      []instruction

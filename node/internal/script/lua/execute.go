@@ -50,45 +50,44 @@ func (l *Thread) setArguments(at int, in *instruction) {
 // loop's variables before every instruction.
 func (l *Thread) runSimple(floor int) *instruction {
 resume:
-	fr := l.frame
-	code, k := fr.fn.proto.code, fr.fn.proto.constants
-	r := (*[window]Value)(l.stack[fr.base:])
-	for pc := fr.pc; ; {
-		in := code[pc]
+	code, k := l.frame.fn.proto.code, l.frame.fn.proto.constants
+	r := (*[window]Value)(l.stack[l.frame.base:])
+	for pc := l.frame.pc; ; {
+		in := code[pc].packed()
 		pc++
-		a := &r[in.a]
-		switch in.op {
+		a := &r[in.a()]
+		switch in.op() {
 		case opMove:
-			*a = r[uint8(in.b)]
+			*a = r[uint8(in.b())]
 			continue
 		case opConstant:
-			*a = k[in.c]
+			*a = k[in.c()]
 			continue
 		case opNil:
-			for i := int(in.a); i <= int(in.b); i++ {
+			for i := int(in.a()); i <= int(in.b()); i++ {
 				r[uint8(i)] = Value{}
 			}
 			continue
 		case opBool:
-			*a = Bool(in.b != 0)
-			pc += int(in.c)
+			*a = Bool(in.b() != 0)
+			pc += int(in.c())
 			continue
 		case opGetUp:
-			*a = *fr.fn.upvalues[in.b].value
+			*a = *l.frame.fn.upvalues[in.b()].value
 			continue
 		case opSetUp:
-			*fr.fn.upvalues[in.b].value = *a
+			*l.frame.fn.upvalues[in.b()].value = *a
 			continue
 
 		case opGetGlobal:
-			if n := fr.fn.env.candidate(&k[in.c]); n != nil && !n.value.IsNil() && sameShort(&n.key, &k[in.c]) {
+			if n := l.frame.fn.env.candidate(&k[in.c()]); n != nil && !n.value.IsNil() && sameShort(&n.key, &k[in.c()]) {
 				*a = n.value
 				continue
 			}
 		case opGetField:
-			if b := &r[uint8(in.b)]; b.is(TypeTable) {
+			if b := &r[uint8(in.b())]; b.is(TypeTable) {
 				t := (*Table)(b.p)
-				if n := t.candidate(&k[in.c]); n != nil && !n.value.IsNil() && sameShort(&n.key, &k[in.c]) {
+				if n := t.candidate(&k[in.c()]); n != nil && !n.value.IsNil() && sameShort(&n.key, &k[in.c()]) {
 					*a = n.value
 					continue
 				} else if n == nil && t.meta == nil {
@@ -97,133 +96,133 @@ resume:
 				}
 			}
 		case opGetIndex:
-			if b, c := &r[uint8(in.b)], &r[uint8(in.c)]; b.is(TypeTable) && c.IsNumber() {
+			if b, c := &r[uint8(in.b())], &r[uint8(in.c())]; b.is(TypeTable) && c.IsNumber() {
 				if slot := (*Table)(b.p).arraySlot(c.Float()); slot != nil && !slot.IsNil() {
 					*a = *slot
 					continue
 				}
 			}
 		case opGetIndexK:
-			if b, c := &r[uint8(in.b)], &k[in.c]; b.is(TypeTable) && c.IsNumber() {
+			if b, c := &r[uint8(in.b())], &k[in.c()]; b.is(TypeTable) && c.IsNumber() {
 				if slot := (*Table)(b.p).arraySlot(c.Float()); slot != nil && !slot.IsNil() {
 					*a = *slot
 					continue
 				}
 			}
 		case opSetIndex:
-			if b := &r[uint8(in.b)]; a.is(TypeTable) && b.IsNumber() && (*Table)(a.p).isPlain() {
+			if b := &r[uint8(in.b())]; a.is(TypeTable) && b.IsNumber() && (*Table)(a.p).isPlain() {
 				if slot := (*Table)(a.p).arraySlot(b.Float()); slot != nil {
-					*slot = *operandRK(r, k, in.c)
+					*slot = *operandRK(r, k, in.c())
 					continue
 				}
 			}
 		case opSetField:
 			if a.is(TypeTable) && !(*Table)(a.p).ReadOnly {
-				if n := (*Table)(a.p).candidate(&k[in.b]); n != nil && !n.value.IsNil() && sameShort(&n.key, &k[in.b]) {
-					n.value = *operandRK(r, k, in.c)
+				if n := (*Table)(a.p).candidate(&k[in.b()]); n != nil && !n.value.IsNil() && sameShort(&n.key, &k[in.b()]) {
+					n.value = *operandRK(r, k, in.c())
 					continue
 				}
 			}
 
 		case opAdd:
-			if b, c := &r[uint8(in.b)], &r[uint8(in.c)]; b.IsNumber() && c.IsNumber() {
-				if x := b.Float() + c.Float(); !math.IsNaN(x) { // arithmetic decides the sign of NaN
-					*a = Number(x)
+			if b, c := &r[uint8(in.b())], &r[uint8(in.c())]; b.IsNumber() && c.IsNumber() {
+				if x := b.float() + c.float(); !math.IsNaN(x) { // arithmetic decides the sign of NaN
+					a.setNumber(x)
 					continue
 				}
 			}
 		case opSub:
-			if b, c := &r[uint8(in.b)], &r[uint8(in.c)]; b.IsNumber() && c.IsNumber() {
-				if x := b.Float() - c.Float(); nativeNaN || !math.IsNaN(x) {
-					*a = Number(x)
+			if b, c := &r[uint8(in.b())], &r[uint8(in.c())]; b.IsNumber() && c.IsNumber() {
+				if x := b.float() - c.float(); nativeNaN || !math.IsNaN(x) {
+					a.setNumber(x)
 					continue
 				}
 			}
 		case opMul:
-			if b, c := &r[uint8(in.b)], &r[uint8(in.c)]; b.IsNumber() && c.IsNumber() {
-				if x := b.Float() * c.Float(); !math.IsNaN(x) { // arithmetic decides the sign of NaN
-					*a = Number(x)
+			if b, c := &r[uint8(in.b())], &r[uint8(in.c())]; b.IsNumber() && c.IsNumber() {
+				if x := b.float() * c.float(); !math.IsNaN(x) { // arithmetic decides the sign of NaN
+					a.setNumber(x)
 					continue
 				}
 			}
 		case opDiv:
-			if b, c := &r[uint8(in.b)], &r[uint8(in.c)]; b.IsNumber() && c.IsNumber() {
-				if x := b.Float() / c.Float(); nativeNaN || !math.IsNaN(x) {
-					*a = Number(x)
+			if b, c := &r[uint8(in.b())], &r[uint8(in.c())]; b.IsNumber() && c.IsNumber() {
+				if x := b.float() / c.float(); nativeNaN || !math.IsNaN(x) {
+					a.setNumber(x)
 					continue
 				}
 			}
 		case opMod:
-			if b, c := &r[uint8(in.b)], &r[uint8(in.c)]; b.IsNumber() && c.IsNumber() {
-				if q, ok := floorOf(b.Float() / c.Float()); ok {
-					*a = Number(b.Float() - float64(q*c.Float()))
+			if b, c := &r[uint8(in.b())], &r[uint8(in.c())]; b.IsNumber() && c.IsNumber() {
+				if q, ok := floorOf(b.float() / c.float()); ok {
+					a.setNumber(b.float() - float64(q*c.float()))
 					continue
 				}
 			}
 		case opAddK:
-			if b := &r[uint8(in.b)]; b.IsNumber() {
-				if x := b.Float() + k[in.c].Float(); nativeNaN || !math.IsNaN(x) {
-					*a = Number(x)
+			if b := &r[uint8(in.b())]; b.IsNumber() {
+				if x := b.float() + k[in.c()].float(); nativeNaN || !math.IsNaN(x) {
+					a.setNumber(x)
 					continue
 				}
 			}
 		case opSubK:
-			if b := &r[uint8(in.b)]; b.IsNumber() {
-				if x := b.Float() - k[in.c].Float(); nativeNaN || !math.IsNaN(x) {
-					*a = Number(x)
+			if b := &r[uint8(in.b())]; b.IsNumber() {
+				if x := b.float() - k[in.c()].float(); nativeNaN || !math.IsNaN(x) {
+					a.setNumber(x)
 					continue
 				}
 			}
 		case opMulK:
-			if b := &r[uint8(in.b)]; b.IsNumber() {
-				if x := b.Float() * k[in.c].Float(); nativeNaN || !math.IsNaN(x) {
-					*a = Number(x)
+			if b := &r[uint8(in.b())]; b.IsNumber() {
+				if x := b.float() * k[in.c()].float(); nativeNaN || !math.IsNaN(x) {
+					a.setNumber(x)
 					continue
 				}
 			}
 		case opDivK:
-			if b := &r[uint8(in.b)]; b.IsNumber() {
-				if x := b.Float() / k[in.c].Float(); nativeNaN || !math.IsNaN(x) {
-					*a = Number(x)
+			if b := &r[uint8(in.b())]; b.IsNumber() {
+				if x := b.float() / k[in.c()].float(); nativeNaN || !math.IsNaN(x) {
+					a.setNumber(x)
 					continue
 				}
 			}
 		case opModK:
-			if b := &r[uint8(in.b)]; b.IsNumber() {
-				if q, ok := floorOf(b.Float() / k[in.c].Float()); ok {
-					*a = Number(b.Float() - float64(q*k[in.c].Float()))
+			if b := &r[uint8(in.b())]; b.IsNumber() {
+				if q, ok := floorOf(b.float() / k[in.c()].float()); ok {
+					a.setNumber(b.float() - float64(q*k[in.c()].float()))
 					continue
 				}
 			}
 		case opNot:
-			*a = Bool(!r[uint8(in.b)].Truthy())
+			*a = Bool(!r[uint8(in.b())].Truthy())
 			continue
 		case opLen:
-			if b := &r[uint8(in.b)]; b.IsString() {
+			if b := &r[uint8(in.b())]; b.IsString() {
 				*a = Int(b.strLen())
 				continue
 			}
 
 		case opJump:
-			pc = int(in.c)
+			pc = int(in.c())
 			continue
 		case opJumpTruthy, opJumpFalsy:
 			pc = in.branch(a.Truthy(), pc)
 			continue
 		case opJumpTruthyMove, opJumpFalsyMove:
-			if b := &r[uint8(in.b)]; b.Truthy() == (in.op == opJumpTruthyMove) {
-				*a, pc = *b, int(in.c)
+			if b := &r[uint8(in.b())]; b.Truthy() == (in.op() == opJumpTruthyMove) {
+				*a, pc = *b, int(in.c())
 			}
 			continue
 		case opJumpEq, opJumpNotEq:
-			if b := &r[uint8(in.b)]; a.IsNumber() && b.IsNumber() {
-				pc = in.branch(a.Float() == b.Float(), pc)
+			if b := &r[uint8(in.b())]; a.IsNumber() && b.IsNumber() {
+				pc = in.branch(a.float() == b.float(), pc)
 				continue
 			}
 		case opJumpEqK, opJumpNotEqK:
-			switch b := &k[in.b]; {
+			switch b := &k[in.b()]; {
 			case b.IsNumber():
-				pc = in.branch(a.IsNumber() && a.Float() == b.Float(), pc)
+				pc = in.branch(a.IsNumber() && a.float() == b.float(), pc)
 				continue
 			case uint32(a.n) != uint32(b.n): // in type or length
 				pc = in.branch(false, pc)
@@ -233,74 +232,76 @@ resume:
 				continue
 			}
 		case opJumpLess, opJumpNotLess:
-			if b := &r[uint8(in.b)]; a.IsNumber() && b.IsNumber() {
-				pc = in.branch(a.Float() < b.Float(), pc)
+			if b := &r[uint8(in.b())]; a.IsNumber() && b.IsNumber() {
+				pc = in.branch(a.float() < b.float(), pc)
 				continue
 			}
 		case opJumpLessEq, opJumpNotLessEq:
-			if b := &r[uint8(in.b)]; a.IsNumber() && b.IsNumber() {
-				pc = in.branch(a.Float() <= b.Float(), pc)
+			if b := &r[uint8(in.b())]; a.IsNumber() && b.IsNumber() {
+				pc = in.branch(a.float() <= b.float(), pc)
 				continue
 			}
 		case opJumpLessK, opJumpNotLessK:
 			if a.IsNumber() {
-				pc = in.branch(a.Float() < k[in.b].Float(), pc)
+				pc = in.branch(a.float() < k[in.b()].float(), pc)
 				continue
 			}
 		case opJumpLessEqK, opJumpNotLessEqK:
 			if a.IsNumber() {
-				pc = in.branch(a.Float() <= k[in.b].Float(), pc)
+				pc = in.branch(a.float() <= k[in.b()].float(), pc)
 				continue
 			}
 		case opJumpKLess, opJumpNotKLess:
 			if a.IsNumber() {
-				pc = in.branch(k[in.b].Float() < a.Float(), pc)
+				pc = in.branch(k[in.b()].float() < a.float(), pc)
 				continue
 			}
 		case opJumpKLessEq, opJumpNotKLessEq:
 			if a.IsNumber() {
-				pc = in.branch(k[in.b].Float() <= a.Float(), pc)
+				pc = in.branch(k[in.b()].float() <= a.float(), pc)
 				continue
 			}
 
 		case opLoop:
-			if l.fuel -= pc - int(in.c); l.fuel >= 0 {
-				pc = int(in.c)
+			if l.fuel -= pc - int(in.c()); l.fuel >= 0 {
+				pc = int(in.c())
 				continue
 			}
 		case opForLoop:
-			limit, step := r[in.a+1].Float(), r[in.a+2].Float()
-			i := a.Float() + step
+			limit, step := r[in.a()+1].float(), r[in.a()+2].float()
+			i := a.float() + step
 			if step > 0 && !(i <= limit) || !(step > 0) && !(limit <= i) {
 				continue
 			}
-			v := Number(i)
-			a.n, r[in.a+3] = v.n, v
-			if l.fuel -= pc - int(in.c); l.fuel >= 0 {
-				pc = int(in.c)
+			a.n = math.Float64bits(i)
+			r[in.a()+3].setNumber(i)
+			if l.fuel -= pc - int(in.c()); l.fuel >= 0 {
+				pc = int(in.c())
 				continue
 			}
 
 		case opCall:
+			fr := l.frame
 			fn, next := a.Function(), fr.next
 			if fn == nil || fn.proto == nil || next == nil {
 				break
 			}
-			p, at := fn.proto, fr.base+int(in.a)
-			if l.fuel < len(p.code) || p.vararg || int(in.b) <= p.params || at+window >= len(l.stack) || l.depth >= l.maxDepth {
+			p, at := fn.proto, fr.base+int(in.a())
+			if l.fuel < len(p.code) || p.vararg || int(in.b()) <= p.params || at+window >= len(l.stack) || l.depth >= l.maxDepth {
 				break
 			}
 			fr.pc = pc
-			next.fn, next.at, next.base, next.pc, next.want, next.tailCalls = fn, at, at+1, 0, int(in.c)-1, 0
+			next.fn, next.at, next.base, next.pc, next.want, next.tailCalls = fn, at, at+1, 0, int(in.c())-1, 0
 			l.frame, l.depth, l.fuel = next, l.depth+1, l.fuel-len(p.code)
 			goto resume
 		case opReturn:
-			if in.b == 2 && fr.want == 1 && l.open == nil && l.depth-1 != floor {
+			fr := l.frame
+			if in.b() == 2 && fr.want == 1 && l.open == nil && l.depth-1 != floor {
 				l.stack[fr.at], l.frame, l.depth = *a, fr.prev, l.depth-1
 				goto resume
 			}
 		}
-		fr.pc = pc
+		l.frame.pc = pc
 		return &code[pc-1]
 	}
 }
@@ -341,9 +342,9 @@ func floorOf(f float64) (floor float64, ok bool) {
 }
 
 // branch returns the next instruction after a conditional jump whose even opcode tests for holds.
-func (in instruction) branch(holds bool, pc int) int {
-	if holds == (in.op&1 == 0) {
-		return int(in.c)
+func (in packed) branch(holds bool, pc int) int {
+	if holds == (in.op()&1 == 0) {
+		return int(in.c())
 	}
 	return pc
 }

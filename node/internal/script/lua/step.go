@@ -57,13 +57,13 @@ func (l *Thread) stepWithoutResult(fr *frame, in *instruction, r *[window]Value,
 	case opSetIndex:
 		l.assign(r[a], l.asKey(&r[in.b]), *operandRK(r, k, in.c), a)
 	case opJumpEq, opJumpNotEq:
-		fr.pc = in.branch(l.equal(r[a], r[in.b]), fr.pc)
+		fr.pc = in.packed().branch(l.equal(r[a], r[in.b]), fr.pc)
 	case opJumpEqK, opJumpNotEqK:
-		fr.pc = in.branch(l.equal(r[a], k[in.b]), fr.pc)
+		fr.pc = in.packed().branch(l.equal(r[a], k[in.b]), fr.pc)
 	case opJumpLess, opJumpNotLess:
-		fr.pc = in.branch(l.Less(r[a], r[in.b]), fr.pc)
+		fr.pc = in.packed().branch(l.Less(r[a], r[in.b]), fr.pc)
 	case opJumpLessEq, opJumpNotLessEq:
-		fr.pc = in.branch(l.lessOrEqual(r[a], r[in.b]), fr.pc)
+		fr.pc = in.packed().branch(l.lessOrEqual(r[a], r[in.b]), fr.pc)
 	case opJumpLessK, opJumpNotLessK, opJumpLessEqK, opJumpNotLessEqK:
 		l.orderError(r[a], k[in.b])
 	case opJumpKLess, opJumpNotKLess, opJumpKLessEq, opJumpNotKLessEq:

@@ -110,6 +110,18 @@ func (v Value) is(t Type) bool { return v.n == uint64(t) && !v.IsNumber() }
 // Float returns a number's value. v must be a number.
 func (v Value) Float() float64 { return math.Float64frombits(v.n) }
 
+// float is Float for the interpreter's loop. It loads straight into a floating-point register, whereas
+// the compiler takes Float's bits through an integer register, which lengthens every chain of arithmetic.
+func (v *Value) float() float64 { return *(*float64)(unsafe.Pointer(&v.n)) }
+
+// setNumber is *v = Number(f). It spares a register that holds a number already the write of a pointer.
+func (v *Value) setNumber(f float64) {
+	v.n = math.Float64bits(f)
+	if !v.IsNumber() {
+		v.p = unsafe.Pointer(&numberTag)
+	}
+}
+
 // Str returns a string's value. v must be a string.
 func (v Value) Str() string { return unsafe.String((*byte)(v.p), v.strLen()) }
 
