@@ -475,6 +475,8 @@ func (c *conn) respond() (int, engine.Outcome, error) {
 	free, dropped := c.hold(b, err)
 	if d := c.driver; d != nil && free < len(c.w.B) {
 		d.wrote = true
+	} else if d != nil {
+		d.answered += next
 	}
 	if dropped != nil {
 		return next, ran.Outcome, dropped

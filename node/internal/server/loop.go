@@ -35,6 +35,9 @@ const (
 	stuckAfter = 5 * time.Millisecond
 	// restAfter is how often in a row nobody has said anything before the loops are left alone until somebody does.
 	restAfter = 2
+	// flushAfter is how many commands a loop answers before it writes its shared links, so that the relays deliver those
+	// replies while it serves the other clients.
+	flushAfter = 96
 	// lookEvery is how often those who say nothing are looked at.
 	lookEvery = time.Second
 )
@@ -72,6 +75,7 @@ type driver struct {
 	seen  uint64        // turns when relieve looked last
 	wrote bool          // since Wait: replies were held until a commit, or sent after one, or a client waits for etcd
 
+	answered   int        // commands, since the loop has written its shared links
 	invitation invitation // for the client that it serves
 	group      group      // that it runs
 }
@@ -156,6 +160,10 @@ func (l *loop) start() {
 func (l *loop) run(d *driver) {
 	defer l.wg.Done()
 	for c := l.next(d); c != nil; c = l.next(d) {
+		if d.answered >= flushAfter {
+			l.poller.RunTasks() // between two turns, the loop cannot be taken from d
+			d.answered = 0
+		}
 		d.beginTurn()
 		c.goOn(d)
 		d.endTurn()
@@ -172,7 +180,7 @@ func (l *loop) next(d *driver) *conn {
 		// The log's goroutine is what those wait for who have written. Who reads needs no other, and to let it go first
 		// takes a tenth of the processor time of a GET.
 		ready, err := l.poller.Wait(l.ready.conns, d.wrote)
-		d.wrote = false
+		d.wrote, d.answered = false, 0
 		if err != nil {
 			return nil
 		}
