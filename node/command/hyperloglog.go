@@ -269,7 +269,9 @@ func cmdPFMerge(c *Ctx) {
 	key := c.Args[1]
 	ref, found := c.LookupWrite(key)
 	if found {
-		sources = sources[1:] // the destination itself
+		// The destination may also be named as a source, and its bytes are not valid once it is prepared for a change.
+		own := ref.Str()
+		sources = slices.DeleteFunc(sources, func(s hyperloglog.Sketch) bool { return &s[0] == &own[0] })
 	}
 	s, err := c.sketchToChange(key, ref, found)
 	wasDense := err == nil && s.Dense()
