@@ -11,7 +11,7 @@ import (
 	"github.com/redoubtdb/redoubt/wal"
 )
 
-// sealHead is the head of the log as the sealer sees it: read from etcd,
+// sealHead is the head of the log as the sealer sees it: read from the node's copy or from etcd,
 // trimmed under the primary's term.
 type sealHead struct {
 	*etcdfence.Shard
@@ -27,11 +27,15 @@ func (h sealHead) Trim(ctx context.Context, p wal.Position, segment string, at t
 	})
 }
 
+// maxSegmentSize bounds how far segments grow under a backlog. About three of them are in the head, which should stay
+// below half of its limit, and two are in the node's memory.
+func maxSegmentSize(headLimit, memory int64) int64 { return min(headLimit/8, memory/32) }
+
 // newSealer makes the term's sealer, told of what the head holds already.
 func (n *Node) newSealer(term *etcdfence.Term, tail wal.Position) *s3segments.Sealer {
 	s := s3segments.NewSealer(s3segments.SealerConfig{
 		Shard: n.segments, Head: sealHead{n.shard, etcdfence.HeadScanner{Term: term}}, Epoch: term.Epoch(), Sealed: term.Sealed().Position(),
-		Owner: n.owner.Load(), Size: n.cfg.SegmentSize, Age: n.cfg.SegmentAge,
+		Owner: n.owner.Load(), Size: n.cfg.SegmentSize, Age: n.cfg.SegmentAge, MaxSize: maxSegmentSize(term.HeadLimit(), n.settings.Memory),
 		NewFilter: func() s3segments.FilterBuilder { return keyfilter.NewBuilder(n.engine.Table(), n.encryption.ring) },
 	})
 	s.Committed(tail, term.HeadBytes())

@@ -130,3 +130,39 @@ func TestWritesGoOnWhileAFullHeadShrinks(t *testing.T) {
 func isSegmentPut(r *http.Request) bool {
 	return r.Method == http.MethodPut && strings.HasSuffix(r.URL.Path, ".seg")
 }
+
+func TestSegmentsGrowUnderABacklog(t *testing.T) {
+	simulate(t, func(t *testing.T, s simulated) {
+		const segmentSize, size = 64 << 10, 32 << 10
+		s3 := &slowSegments{}
+		n := s.start(func(c *Config) { c.Store, c.HeadLimit, c.SegmentSize = s.storeBehind(s3, &s3.next), 4<<20, segmentSize })
+		c, value := talk(t, n), make([]byte, size)
+		for range 32 {
+			rand.Read(value)
+			c.Send(fmt.Sprintf("*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$%d\r\n%s", size, value))
+			if got := c.Line(); got != "+OK" {
+				t.Fatal(got)
+			}
+		}
+		sealer := n.leading.Load().sealer
+		if err := sealer.SealNow(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		if st := sealer.Stats(); st.Uploaded/st.Segments < 2*segmentSize {
+			t.Errorf("%d bytes are in %d segments", st.Uploaded, st.Segments)
+		}
+	})
+}
+
+func TestMaxSegmentSize(t *testing.T) {
+	const mib = 1 << 20
+	for name, c := range map[string]struct{ headLimit, memory, want int64 }{
+		"a large node": {256 * mib, 4096 * mib, 32 * mib},
+		"a small node": {256 * mib, 256 * mib, 8 * mib},
+		"a small head": {40 * mib, 4096 * mib, 5 * mib},
+	} {
+		if got := maxSegmentSize(c.headLimit, c.memory); got != c.want {
+			t.Errorf("%s: %d, want %d", name, got, c.want)
+		}
+	}
+}

@@ -113,6 +113,10 @@
 // segment is late, it starts a second one of the same object. While S3 is unavailable it
 // retries with backoff, and the head grows to its limit.
 //
+// Segments also grow while the Sealer is behind, as far as one can be stored well within a second. That spreads
+// the owner checks over more bytes, and above 16 MiB the parts of a segment go up in parallel, except on Google. The
+// object appears whole or not at all. Concurrent uploads of several segments would instead show readers a hole.
+//
 // # Owners
 //
 // etcd fences the primaries of one cluster, and knows nothing of a cluster with the same name in another

@@ -61,6 +61,10 @@ type PutOptions struct {
 	// LockUntil has S3 keep the object until then, whoever asks otherwise (Object Lock in
 	// compliance mode). Such an object goes up in one request. Zero: as the bucket says.
 	LockUntil time.Time
+
+	// abortInBackground returns without waiting for the clean-up of an unfinished upload in parts. A store that
+	// hangs would otherwise delay a failover, or the result of a second upload.
+	abortInBackground bool
 }
 
 // Put stores body under key, durably once it returns nil. Bodies larger than

@@ -20,6 +20,7 @@ func (b backlog) empty() bool { return b.committed.Seq <= b.sealed.Seq }
 // limits are when to seal.
 type limits struct {
 	size     int64
+	grown    int64 // the most that a segment takes of a backlog
 	age      time.Duration
 	patience time.Duration // for one segment, see Sealer.Advancing
 }

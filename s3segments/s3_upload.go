@@ -34,7 +34,11 @@ func (b *s3Backend) putLarge(ctx context.Context, u *upload) (err error) {
 		return err
 	}
 	defer func() {
-		if err != nil && !errors.Is(err, errNoUpload) {
+		switch {
+		case err == nil, errors.Is(err, errNoUpload):
+		case u.options.abortInBackground:
+			go b.abort(ctx, u, id)
+		default:
 			b.abort(ctx, u, id)
 		}
 	}()

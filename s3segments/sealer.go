@@ -42,9 +42,9 @@ type ScannedHead interface {
 	ScanHead(ctx context.Context, from, to uint64, fn func(e *wal.Entry, encoded []byte, stored int) error) error
 }
 
-// scan reads h in the cheapest way that it offers.
-func scan(ctx context.Context, h Head, from, to uint64, fn func(e *wal.Entry, encoded []byte, stored int) error) error {
-	if scanned, ok := h.(ScannedHead); ok {
+// scan reads h in the cheapest way that it offers. After a failure it uses ReadHead, in case that way was the cause.
+func scan(ctx context.Context, h Head, afterFailure bool, from, to uint64, fn func(e *wal.Entry, encoded []byte, stored int) error) error {
+	if scanned, ok := h.(ScannedHead); ok && !afterFailure {
 		return scanned.ScanHead(ctx, from, to, fn)
 	}
 	return h.ReadHead(ctx, from, to, func(e *wal.Entry, stored int) error { return fn(e, nil, stored) })
@@ -65,6 +65,9 @@ type SealerConfig struct {
 	// entry waits at most, unless S3 is away.
 	Size int64
 	Age  time.Duration
+	// MaxSize bounds how far segments grow beyond Size while the Sealer is behind. It holds two of them in
+	// memory. 0: they do not grow.
+	MaxSize int64
 }
 
 // Sealer packs a primary's committed entries into segments. It is made for one
@@ -87,10 +90,12 @@ type Sealer struct {
 	ahead  *sealedSegment // built while the one before it was uploaded
 	placed bool           // the term's first segment is known not to be late, or noted
 	hedger hedger
+	owners *OwnerCheck
 
 	mu        sync.Mutex
 	backlog   backlog
 	allowance allowance
+	nextSize  int64         // at which the next segment ends
 	changed   chan struct{} // closed when sealed moves, or failed or stopped changes
 	movedAt   time.Time     // when work on a segment has last begun or ended
 	dueAt     time.Time     // when work on the present segment began, which may have failed since
@@ -121,6 +126,7 @@ func NewSealer(c SealerConfig) *Sealer {
 		head:    c.Head,
 		epoch:   c.Epoch,
 		owner:   c.Owner,
+		owners:  c.Shard.OwnerCheck(),
 		filter:  c.NewFilter,
 		limits:  limits{size: c.Size, age: c.Age, patience: patience},
 		log:     c.Shard.store.log,
@@ -136,6 +142,8 @@ func NewSealer(c SealerConfig) *Sealer {
 	if s.limits.age <= 0 {
 		s.limits.age = DefaultSegmentAge
 	}
+	s.limits.grown = growthLimit(s.limits.size, c.MaxSize)
+	s.nextSize = s.limits.size
 	return s
 }
 
@@ -236,7 +244,7 @@ func (s *Sealer) sealOne(ctx context.Context, to uint64, now time.Time) error {
 		s.ready, s.ahead = s.ahead, nil
 	}
 	if s.ready == nil {
-		seg, err := s.build(ctx, s.Stats().Sealed, to, now)
+		seg, err := s.build(ctx, s.Stats().Sealed, 0, to, now)
 		if err != nil {
 			return err
 		}
@@ -246,14 +254,26 @@ func (s *Sealer) sealOne(ctx context.Context, to uint64, now time.Time) error {
 	building, cancel := context.WithCancel(ctx)
 	defer cancel()
 	next := s.buildAhead(building, seg)
+	began := time.Now()
 	if err := s.store(ctx, seg); err != nil {
 		cancel()
 		<-next // dropped: seg may be built anew and end elsewhere
 		return err
 	}
+	s.resize(seg, time.Since(began))
 	s.advance(seg, to, now)
 	s.ready, s.ahead = nil, <-next
 	return nil
+}
+
+// resize adapts the size of further segments to how long it took to store seg.
+func (s *Sealer) resize(seg *sealedSegment, took time.Duration) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.failed != nil {
+		return // the time may not include the upload
+	}
+	s.nextSize = s.limits.sizeAfter(max(seg.stored, seg.size), took)
 }
 
 // buildAhead builds the segment after seg while that is on its way, if there is enough for it. Uploads stay one
@@ -269,7 +289,7 @@ func (s *Sealer) buildAhead(ctx context.Context, seg *sealedSegment) <-chan *sea
 		return built
 	}
 	go func() {
-		next, _ := s.build(ctx, seg.header.End, to, time.Now())
+		next, _ := s.build(ctx, seg.header.End, seg.stored, to, time.Now())
 		built <- next
 	}()
 	return built
@@ -284,7 +304,7 @@ func (s *Sealer) store(ctx context.Context, seg *sealedSegment) error {
 	}
 	if !seg.uploaded {
 		// The one who took over has listed what there is: this would be in the way.
-		if err := s.stillOwner(ctx); err != nil {
+		if err := s.mayUpload(ctx); err != nil {
 			return err
 		}
 		if err := s.upload(ctx, seg); err != nil {
@@ -295,7 +315,7 @@ func (s *Sealer) store(ctx context.Context, seg *sealedSegment) error {
 			return err
 		}
 		seg.uploaded = true
-		if seg.stored >= s.limits.size && int64(cap(seg.body)) <= 2*s.limits.size {
+		if seg.stored >= s.limits.size && int64(cap(seg.body)) <= 2*max(s.limits.size, min(seg.stored, s.limits.grown)) {
 			s.spare.swap(seg.body)
 		}
 		seg.body = nil
@@ -322,6 +342,14 @@ func (s *Sealer) stillOwner(ctx context.Context) error {
 	return s.shard.StillOwner(ctx, *s.owner)
 }
 
+// mayUpload is stillOwner with one request less. Only the check before a trim has to prove that objects can be read.
+func (s *Sealer) mayUpload(ctx context.Context) error {
+	if s.owner == nil {
+		return nil
+	}
+	return s.owners.StillOwner(ctx, *s.owner)
+}
+
 // trim lets the segment's entries leave etcd.
 func (s *Sealer) trim(ctx context.Context, seg *sealedSegment) error {
 	if err := s.head.Trim(ctx, seg.header.End, seg.key, seg.header.Created); err != nil {
@@ -333,23 +361,22 @@ func (s *Sealer) trim(ctx context.Context, seg *sealedSegment) error {
 // errFull ends reading the head when a segment has enough.
 var errFull = errors.New("s3segments: segment is full")
 
-// expectedSize is how many bytes the next segment usually takes at most, with the entry that fills it and its filter.
-func (s *Sealer) expectedSize() int {
+// build reads the head after base, up to a segment's size. Of the backlog, so many bytes precede base.
+func (s *Sealer) build(ctx context.Context, base wal.Position, before int64, to uint64, now time.Time) (*sealedSegment, error) {
 	s.mu.Lock()
-	defer s.mu.Unlock()
-	n := min(s.backlog.bytes, s.limits.size)
-	return int(max(n+n/8, 0))
-}
+	size, afterFailure := s.nextSize, s.failed != nil
+	expected := max(min(s.backlog.bytes-before, size), 0)
+	s.mu.Unlock()
 
-// build reads the head after base, up to a segment's size.
-func (s *Sealer) build(ctx context.Context, base wal.Position, to uint64, now time.Time) (*sealedSegment, error) {
-	w := newWriterIn(s.spare.take(s.expectedSize()), Header{Cluster: s.shard.store.cluster, Shard: s.shard.n, Epoch: s.epoch, Base: base, Created: now})
+	// The extra room is for the entry that fills the segment, and for its filter.
+	buffer := s.spare.take(int(expected + expected/8))
+	w := newWriterIn(buffer, Header{Cluster: s.shard.store.cluster, Shard: s.shard.n, Epoch: s.epoch, Base: base, Created: now})
 	seg := &sealedSegment{began: now}
 	var filter FilterBuilder
 	if s.filter != nil {
 		filter = s.filter()
 	}
-	err := scan(ctx, s.head, base.Seq+1, to, func(e *wal.Entry, encoded []byte, stored int) error {
+	err := scan(ctx, s.head, afterFailure, base.Seq+1, to, func(e *wal.Entry, encoded []byte, stored int) error {
 		if err := w.add(e, encoded); err != nil {
 			return err
 		}
@@ -358,7 +385,7 @@ func (s *Sealer) build(ctx context.Context, base wal.Position, to uint64, now ti
 		}
 		seg.stamps = seg.stamps.with(e.Time)
 		seg.stored += int64(stored)
-		if max(seg.stored, w.Size()) >= s.limits.size {
+		if max(seg.stored, w.Size()) >= size {
 			return errFull
 		}
 		return nil
@@ -390,7 +417,8 @@ func (s *Sealer) upload(ctx context.Context, seg *sealedSegment) error {
 func (s *Sealer) put(ctx context.Context, seg *sealedSegment) error {
 	body := &revocableReader{b: seg.body}
 	defer body.revoke()
-	err := s.shard.store.PutFile(ctx, seg.key, body, seg.size, PutOptions{IfNoneMatch: true, Metadata: seg.stamps.addTo(seg.header.metadata(seg.body))})
+	options := PutOptions{IfNoneMatch: true, Metadata: seg.stamps.addTo(seg.header.metadata(seg.body)), abortInBackground: true}
+	err := s.shard.store.PutFile(ctx, seg.key, body, seg.size, options)
 	if errors.Is(err, ErrExists) {
 		return s.adopt(ctx, seg)
 	}
@@ -447,6 +475,7 @@ func (s *Sealer) fail(err error) {
 		s.log.Warn("sealing failed, retrying", "err", err)
 	}
 	s.failed = err
+	s.nextSize = s.limits.size // writers may be waiting for the first room
 	s.broadcast()
 }
 

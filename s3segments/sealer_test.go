@@ -468,3 +468,25 @@ func TestBacklog(t *testing.T) {
 		t.Errorf("sealed everything: %+v", b)
 	}
 }
+
+// unscannableHead fails whenever it is scanned.
+type unscannableHead struct{ *head }
+
+func (unscannableHead) ScanHead(context.Context, uint64, uint64, func(*wal.Entry, []byte, int) error) error {
+	return errInjected
+}
+
+// A copy of the head that differs from etcd must not stop sealing.
+func TestSealerReadsTheHeadWhenAScanFails(t *testing.T) {
+	t.Parallel()
+	cfg := startS3(t)
+	h := newHead(t, cfg, history(wal.Position{}, 1, 25, small))
+	sealer := NewSealer(SealerConfig{Shard: NewShard(openStore(t, cfg), 0), Head: unscannableHead{h}, Epoch: 1, Size: 2000})
+	sealer.backoff = retryDelay{first: time.Millisecond, max: time.Millisecond}
+	tell(sealer, h.entries...)
+	ctx, cancel := context.WithCancel(t.Context())
+	var running sync.WaitGroup
+	running.Go(func() { _ = sealer.Run(ctx) })
+	t.Cleanup(func() { cancel(); running.Wait() })
+	sealNow(t, sealer)
+}
