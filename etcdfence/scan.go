@@ -12,13 +12,32 @@ import (
 // scanPage is how many bytes of entries end a page of a HeadScanner. A page is in memory twice while it arrives.
 const scanPage = 960 << 10
 
-// HeadScanner reads a term's committed entries back from etcd, for a caller that copies each and keeps none. It needs
-// less memory and CPU time than Shard.ReadHead.
+// HeadScanner reads a term's committed entries, for a caller that copies each and keeps none. It needs
+// less memory and CPU time than Shard.ReadHead. If the shard's Witness is a HeadCopy, it takes the term's own entries
+// from there.
 type HeadScanner struct{ Term *Term }
 
 // ScanHead is Shard.ReadHead, except that an entry is valid only during the call of fn, and that the caller checks
 // all entries with wal.Position.Check. encoded is what e was decoded from; nil if it is spilled or in pieces.
+//
+// The position of the last entry from a HeadCopy is compared with etcd's, also when fn has ended the scan. With the
+// caller's checks, that proves that etcd has all of them. A difference takes precedence over fn's error.
 func (h HeadScanner) ScanHead(ctx context.Context, from, to uint64, fn func(e *wal.Entry, encoded []byte, stored int) error) error {
+	last, err := h.scanCopy(ctx, from, to, fn)
+	if last.Seq > 0 {
+		if differs := h.Term.s.confirmEntry(ctx, last); differs != nil {
+			return differs
+		}
+		from = last.Seq + 1
+	}
+	if err != nil {
+		return err
+	}
+	return h.scanEtcd(ctx, from, to, fn)
+}
+
+// scanEtcd is ScanHead without a HeadCopy.
+func (h HeadScanner) scanEtcd(ctx context.Context, from, to uint64, fn func(e *wal.Entry, encoded []byte, stored int) error) error {
 	s := h.Term.s
 	var decoder wal.Decoder
 	defer decoder.Release()

@@ -87,7 +87,7 @@ func newRescuer(n *Node, tail *rescue.Tail) *rescuer {
 }
 
 // rescueWitness is nil for an embedded etcd, which no node outlives.
-func rescueWitness(cfg *Config, tail *rescue.Tail) etcdfence.Witness {
+func rescueWitness(cfg *Config, tail *rescue.Tail) etcdfence.HeadCopy {
 	if cfg.EmbeddedEtcd {
 		return nil
 	}

@@ -12,6 +12,8 @@
 // The recovery renews its Request, and withdraws it if it gives up. That of a killed recovery expires. A node then restarts,
 // provided that its etcd has all of its entries. Once the shard has a new owner, a Request ends only by Release.
 //
+// The primary also seals from its Tail, which saves reading the entries back from etcd (etcdfence.HeadScanner).
+//
 // A Tail may contain entries that were never committed. Entries.Ending reaches only the committed ones, because it
 // follows the running checksum backwards from a committed position.
 //

@@ -103,3 +103,34 @@ func TestStoredObjectsOfFormat1(t *testing.T) {
 		}
 	})
 }
+
+func TestCopiedEntriesOutliveTheirChunk(t *testing.T) {
+	tail, payload := NewTail(TailLimit), make([]byte, 300<<10)
+	defer tail.Close()
+	write := func() {
+		for range 8 {
+			_, _ = rand.Read(payload)
+			commit(tail, 1, payload)
+		}
+	}
+	write()
+	want := committed(t, tail)[1:7]
+
+	var got [][]byte
+	for len(got) < len(want) {
+		page, _ := tail.CopyEntries(nil, want[len(got)].Seq, 7)
+		if len(page) == 0 || len(page) > 3 {
+			t.Fatalf("a page has %d entries", len(page))
+		}
+		got = append(got, page...)
+	}
+	tail.Sealed(8)
+	write() // into the same memory
+
+	if !slices.EqualFunc(got, want, func(b []byte, e Entry) bool { return bytes.Equal(b, e.Encoded) }) {
+		t.Error("the copies differ from the entries")
+	}
+	if page, _ := tail.CopyEntries(nil, 1, 8); len(page) > 0 {
+		t.Errorf("%d sealed entries are returned", len(page))
+	}
+}

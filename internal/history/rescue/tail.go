@@ -7,6 +7,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/redoubtdb/redoubt/internal/base/bufpool"
 	"github.com/redoubtdb/redoubt/wal"
 )
 
@@ -20,7 +21,7 @@ const (
 	seqSize, lengthSize = 8, 4
 )
 
-// Tail holds a node's copy of the log head, and implements etcdfence.Witness. Its memory is outside the Go heap, where
+// Tail holds a node's copy of the log head, and implements etcdfence.HeadCopy. Its memory is outside the Go heap, where
 // the garbage collector would double it. Above its limit it drops the oldest entries, so it is complete again as soon
 // as those are sealed. It is safe for concurrent use.
 type Tail struct {
@@ -37,6 +38,17 @@ type Tail struct {
 type chunk struct {
 	records []byte
 	last    uint64 // the highest seq among them
+}
+
+// all yields each entry's seq, and the entry after its length.
+func (c chunk) all(yield func(seq uint64, record []byte) bool) {
+	for b := c.records; len(b) > 0; {
+		end := seqSize + lengthSize + int(binary.LittleEndian.Uint32(b[seqSize:]))
+		if !yield(binary.LittleEndian.Uint64(b), b[seqSize:end]) {
+			return
+		}
+		b = b[end:]
+	}
 }
 
 // NewTail returns a Tail of at most limit bytes. The caller closes it.
@@ -145,6 +157,30 @@ func (t *Tail) End() (at wal.Position, unsealed bool) {
 	return t.committed, t.committed.Seq > t.sealed
 }
 
+// CopyEntries implements etcdfence.HeadCopy. It returns those of one chunk, which bounds how long appends wait for it.
+func (t *Tail) CopyEntries(buffer []byte, from, to uint64) (entries [][]byte, _ []byte) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	i := slices.IndexFunc(t.chunks, func(c chunk) bool { return c.last >= from })
+	if i < 0 || len(t.chunks[i].records) > chunkSize {
+		return nil, buffer
+	}
+
+	// The chunk's memory is reused as soon as the lock is released.
+	buffer = bufpool.Grow(buffer[:0], len(t.chunks[i].records))
+	for seq, record := range t.chunks[i].all {
+		if seq > to {
+			break
+		}
+		if seq >= from {
+			start := len(buffer)
+			buffer = append(buffer, record[lengthSize:]...)
+			entries = append(entries, buffer[start:])
+		}
+	}
+	return entries, buffer
+}
+
 // export fills in the Tail's part of a report, and returns the content of its entries object.
 func (t *Tail) export(r *Report) []byte {
 	t.mu.Lock()
@@ -152,12 +188,10 @@ func (t *Tail) export(r *Report) []byte {
 	r.Seq, r.Epoch, r.Chain, r.Led = t.committed.Seq, t.committed.Epoch, t.committed.Chain, t.led
 	out := make([]byte, 0, t.size)
 	for _, c := range t.chunks {
-		for b := c.records; len(b) > 0; {
-			end := seqSize + lengthSize + int(binary.LittleEndian.Uint32(b[seqSize:]))
-			if seq := binary.LittleEndian.Uint64(b); seq > t.sealed && seq <= r.Seq {
-				out = append(out, b[seqSize:end]...)
+		for seq, record := range c.all {
+			if seq > t.sealed && seq <= r.Seq {
+				out = append(out, record...)
 			}
-			b = b[end:]
 		}
 	}
 	return out
