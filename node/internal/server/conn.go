@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/redoubtdb/redoubt/internal/base/quickack"
 	"github.com/redoubtdb/redoubt/node/internal/engine"
 	"github.com/redoubtdb/redoubt/node/internal/flow"
 	"github.com/redoubtdb/redoubt/node/internal/forward/channel"
@@ -201,6 +202,9 @@ func (c *conn) Read(b []byte) (int, error) {
 		return n, nil
 	}
 	n, err := c.hear(b)
+	if c.watched != nil && c.stream() == nil {
+		quickack.AfterRead(c.watched, n)
+	}
 	if l := c.link(); l != nil {
 		n, err = l.decode(b[:n], err)
 	}

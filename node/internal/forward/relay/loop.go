@@ -7,6 +7,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/redoubtdb/redoubt/internal/base/quickack"
 	"github.com/redoubtdb/redoubt/node/internal/forward/channel"
 	"github.com/redoubtdb/redoubt/node/internal/forward/mux"
 	"github.com/redoubtdb/redoubt/node/internal/iobuf"
@@ -187,6 +188,9 @@ func (s *side) serve(buf []byte) (n int, lent bool) {
 		buf = buf[:loopBuffer]
 	}
 	n, err := s.ReadNow(buf)
+	if !s.shared {
+		quickack.AfterRead(s.socket, n)
+	}
 	if err == poller.ErrNothing || err == nil && s.sink(buf[:n]) {
 		s.park()
 		return n, true
