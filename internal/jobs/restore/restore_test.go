@@ -247,6 +247,19 @@ func TestLargeValueWithALongElement(t *testing.T) {
 	})
 }
 
+func TestValueBeyondMaxMemoryClients(t *testing.T) {
+	inShard(t, func(t *testing.T, s *shard) {
+		for range 60 {
+			s.do("RPUSH list " + randomText(50<<10))
+		}
+		s.do("FLUSHALL", "CONFIG SET maxmemory-clients 2mb")
+		if result := s.restore(Request{BeforeFlush: true}); result.Created != 1 {
+			t.Errorf("got %+v", result)
+		}
+		s.expect("LLEN list", "60")
+	})
+}
+
 // randomText cannot be compressed by a dump.
 func randomText(size int) string {
 	var text strings.Builder

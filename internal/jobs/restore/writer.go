@@ -25,7 +25,7 @@ const (
 	// stageFrom is the size of a dump above which it is sent in pieces if possible. As one entry of the log, it would
 	// delay all later writes for the time of its upload.
 	stageFrom = 8 << 20
-	// maxDump is the largest value that is sent in one piece, if proto-max-bulk-len allows it.
+	// maxDump is the largest value that is sent in one piece, if the primary allows it.
 	maxDump = 256 << 20
 	// stagedAhead is how many bytes of pieces are sent before their replies are read.
 	stagedAhead = 1 << 20
@@ -33,7 +33,7 @@ const (
 
 var (
 	errOtherShard  = errors.New("the primary does not write the log that is being read")
-	errLongElement = errors.New("raise proto-max-bulk-len on the primary")
+	errLongElement = errors.New("raise proto-max-bulk-len or maxmemory-clients on the primary")
 )
 
 // writer sends the steps of a part over one connection.

@@ -19,7 +19,7 @@ func newImporter(e *Engine) bulk.Importer {
 
 func newRestorer(e *Engine, shard int) bulk.Restorer {
 	return bulk.NewRestorer(bulk.RestoreEnv{
-		Shard: shard, Table: e.table, Indexes: &e.indexes, MaxMemory: &e.Limits.Memory, MaxBulk: &e.Limits.Bulk,
+		Shard: shard, Table: e.table, Indexes: &e.indexes, MaxMemory: &e.Limits.Memory, MaxBulk: e.Limits.longestArgument,
 		Importing: e.Importing, RequirePrimary: e.requirePrimary,
 		Tail: func() (int64, uint64) { return e.term.epoch, e.term.executed },
 	})

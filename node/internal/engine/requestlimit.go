@@ -23,6 +23,16 @@ func (l *Limits) requests() RequestBounds {
 	return l.Requests()
 }
 
+// longestArgument is what both proto-max-bulk-len and maxmemory-clients allow, with room for a request's other arguments.
+func (l *Limits) longestArgument() int64 {
+	largest := l.requests().Largest
+	if largest == 0 {
+		return l.Bulk.Load()
+	}
+	others := min(largest/8, 64<<10)
+	return min(l.Bulk.Load(), largest-others)
+}
+
 // requestBounds exempts a client that has sent CLIENT NO-EVICT ON, as Redis does.
 func (s *Session) requestBounds() RequestBounds {
 	if !s.Evictable() {

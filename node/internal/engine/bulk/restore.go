@@ -32,7 +32,7 @@ type RestoreEnv struct {
 	Table     *command.Table
 	Indexes   *search.Set
 	MaxMemory *atomic.Int64 // maxmemory; 0: no limit
-	MaxBulk   *atomic.Int64 // proto-max-bulk-len
+	MaxBulk   func() int64  // the longest argument that a request can have
 
 	// RequirePrimary and Importing are as in ImportEnv.
 	RequirePrimary func() error
@@ -158,7 +158,7 @@ func (rs *Restorer) status(x *command.Ctx, _ Watcher) error {
 	for _, field := range []struct {
 		name  string
 		value int64
-	}{{"seq", int64(seq)}, {"epoch", epoch}, {"time", x.Now}, {"max-bulk", rs.env.MaxBulk.Load()}} {
+	}{{"seq", int64(seq)}, {"epoch", epoch}, {"time", x.Now}, {"max-bulk", rs.env.MaxBulk()}} {
 		x.Out.BulkString(field.name)
 		x.Out.Int(field.value)
 	}
