@@ -222,8 +222,8 @@ var sections = []section{
 	{"Clients", []*Setting{
 		{Name: "maxclients", Kind: Integer(1, math.MaxUint32), Default: "10000", Places: Node | DevConf | Runtime | Group | Tuning,
 			Help: "maximum number of client connections; it is lowered to fit the limit on open files"},
-		{Name: "maxmemory-clients", Kind: sizeOrPercent, DefaultNote: "a tenth of the machine's memory", Places: Node | DevConf | Runtime | Group | Tuning,
-			Help: "memory limit for all client buffers, as a size or a percentage of maxmemory (of the machine's memory if that is 0); 0 means no limit"},
+		{Name: "maxmemory-clients", Kind: sizeOrPercent, DefaultNote: "a tenth of the node's memory", Places: Node | DevConf | Runtime | Group | Tuning,
+			Help: "memory limit for all client buffers, as a size or a percentage of maxmemory (of the node's memory if that is 0); 0 means no limit"},
 		{Name: "client-output-buffer-limit", Kind: outputLimits, Places: Runtime | Group,
 			Default: "normal 0 0 0 slave 268435456 67108864 60 pubsub 33554432 8388608 60",
 			Help:    "limits on unread replies for each class of client; a client is disconnected at the hard limit, or after the seconds above the soft limit"},
