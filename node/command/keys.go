@@ -78,6 +78,9 @@ func (c *Command) AppendKeys(dst []KeyPos, args [][]byte) ([]KeyPos, error) {
 			exact = false
 			break
 		}
+		if len(dst) > start && s.simple() && s.Last == -1 && s.Index == len(args) {
+			continue // the further keys are optional, as PFMERGE's sources are
+		}
 		var ok bool
 		if dst, ok = s.appendKeys(dst, args); !ok || s.Flags&KeyIncomplete != 0 {
 			exact = false
