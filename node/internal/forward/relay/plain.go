@@ -86,7 +86,8 @@ func (r *Relay) say(c *Client, v *conversation, up uplink, l *link) error {
 		b, readErr := read()
 		if len(b) > 0 {
 			v.says()
-			if _, err = up.Write(b); l != nil {
+			_, err = up.Write(b)
+			if l != nil {
 				iobuf.Put(b)
 			}
 		}
