@@ -47,6 +47,13 @@ func (o outcome) noteEnd(test, action string, seconds float64) {
 	o.ended[top] = r
 }
 
+// finishedTests leaves out the tests of which only subtests have ended.
+func (o outcome) finishedTests() map[string]testResult {
+	tests := maps.Clone(o.ended)
+	maps.DeleteFunc(tests, func(_ string, r testResult) bool { return r.Action == "" })
+	return tests
+}
+
 // readEvents reads r to its end. It keeps lines that are not events as output.
 func readEvents(r io.Reader) outcome {
 	o := outcome{ended: map[string]testResult{}}

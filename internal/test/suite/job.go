@@ -57,6 +57,8 @@ type job struct {
 	checkptr    bool     // the plan has a rule for the package that checks memory
 	stressed    bool     // competes with the suite's CPU load on equal terms
 	members     []job    // of a batch
+
+	before map[string]testResult // the tests that ended before an interruption, which skip names
 }
 
 // A pkg is a package that has tests.

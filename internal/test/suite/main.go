@@ -14,7 +14,8 @@
 // test at its full length. With -after-core, ci does not repeat what the last run of core has passed.
 //
 // With -resume, the result of each job is saved in bin/results as it ends, under a checksum of the work tree. A later
-// run on the same tree takes over these results, including the failures, and runs only the other jobs.
+// run on the same tree takes over these results, including the failures, and runs only the other jobs. An interrupted
+// job with whole clusters continues with the top-level tests that had not ended.
 //
 // The tier changed runs the long tests of the features that a change touches, as listed in features.go. The tier
 // stress repeats the tests whose code a change adds or edits, next to a CPU load. The tier thresholds runs the tests

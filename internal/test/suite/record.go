@@ -16,6 +16,7 @@ type record struct {
 	Job        string                `json:"job"`
 	Package    string                `json:"package,omitempty"`
 	Failed     bool                  `json:"failed,omitempty"`
+	Unfinished bool                  `json:"unfinished,omitempty"` // it was interrupted, and Tests has those that had ended
 	Seconds    float64               `json:"seconds"`
 	CPUSeconds float64               `json:"cpu_seconds"`
 	Tests      map[string]testResult `json:"tests,omitempty"`
@@ -33,7 +34,11 @@ func recordsOf(results []result) []record {
 	var records []record
 	for _, r := range slowestFirst(results) {
 		saved := record{Job: r.name(), Package: r.pkg, Seconds: r.wall.Seconds(), CPUSeconds: r.cpu.Seconds(), Tests: r.ended}
-		if r.err != nil {
+		switch {
+		case r.resumable():
+			saved.Unfinished = true
+			saved.Tests = r.finishedTests()
+		case r.err != nil:
 			saved.Failed = true
 			saved.Output = fmt.Sprintf("%s%v\n", r.output, r.err)
 		}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"maps"
 	"os"
 	"path/filepath"
 	"runtime"
@@ -14,7 +15,8 @@ import (
 )
 
 // A journal has the results of the jobs that have ended on one tree, so that an interrupted run can continue.
-// No job in it runs again. That includes those that failed, or resuming would be a retry.
+// No job in it runs again. That includes those that failed, or resuming would be a retry. The jobs with whole
+// clusters take hours, so it also has their top-level tests that ended before an interruption.
 type journal struct {
 	dir     string // the module's root
 	path    string // relative to dir
@@ -55,6 +57,11 @@ func (j *journal) split(jobs []job) (rest []job, done []result) {
 		}
 
 		saved := j.records[i]
+		if saved.Unfinished {
+			job.before = saved.Tests
+			rest = append(rest, job.without(slices.Sorted(maps.Keys(saved.Tests))))
+			continue
+		}
 		r := result{job: job, outcome: outcome{ended: saved.Tests, output: saved.Output}, wall: seconds(saved.Seconds), cpu: seconds(saved.CPUSeconds)}
 		if saved.Failed {
 			r.err = fmt.Errorf("failed on this tree before; see %s", j.path)
@@ -66,10 +73,18 @@ func (j *journal) split(jobs []job) (rest []job, done []result) {
 
 func seconds(s float64) time.Duration { return time.Duration(s * float64(time.Second)) }
 
-// add saves the results of a job that has just ended.
+// resumable reports whether a job with whole clusters was interrupted after some of its tests had ended. Other jobs
+// are short, and their TestMain may run each test in several ways, so that one result says too little.
+func (r result) resumable() bool {
+	return r.interrupted && slices.Contains([]kind{cluster, installation, alone}, r.kind) && len(r.finishedTests()) > 0
+}
+
+// add saves the results of a job that has just ended or been interrupted.
 func (j *journal) add(results []result) error {
 	// A build step leaves files that a later run needs again. A batch's members have their own results.
-	results = slices.DeleteFunc(slices.Clone(results), func(r result) bool { return r.interrupted || r.builds || r.members != nil })
+	results = slices.DeleteFunc(slices.Clone(results), func(r result) bool {
+		return r.interrupted && !r.resumable() || r.builds || r.members != nil
+	})
 	if len(results) == 0 {
 		return nil
 	}
@@ -82,7 +97,10 @@ func (j *journal) add(results []result) error {
 		return errors.New("the work tree has changed during the run")
 	}
 
-	j.records = append(j.records, recordsOf(results)...)
+	for _, saved := range recordsOf(results) {
+		j.records = slices.DeleteFunc(j.records, func(r record) bool { return r.Job == saved.Job })
+		j.records = append(j.records, saved)
+	}
 	return writeRecords(filepath.Join(j.dir, j.path), j.records)
 }
 

@@ -77,6 +77,40 @@ func TestHangsOnce(t *testing.T) {
 	}
 }
 
+func TestInterruptedClusterJobKeepsItsFinishedTests(t *testing.T) {
+	for k, want := range map[kind][]string{
+		installation: {"TestHangsOnce:core"},
+		servers:      {"TestFirst:core", "TestHangsOnce:core"},
+	} {
+		dir := newRepository(t, map[string]string{"p/a_test.go": prelude + `
+func TestFirst(t *testing.T) { ran(t) }
+
+func TestHangsOnce(t *testing.T) {
+	ran(t)
+	t.Run("ends", func(*testing.T) {})
+	// Once this is through the pipes, the suite has read the results above.
+	for range 10_000 { os.Stdout.WriteString("what a hanging test prints to fill the pipes\n") }
+	if os.Mkdir("../started", 0o755) == nil { select {} }
+}`})
+		run := func(ctx context.Context) ([]string, error) {
+			writeFiles(t, dir, map[string]string{"ran": ""})
+			s := &suite{dir: dir, tier: core, cpus: 1, out: io.Discard, resume: true, plan: []rule{{pkg: "p", kind: k}}}
+			s.required = []requirement{{"p", "TestFirst"}, {"p", "TestHangsOnce"}}
+			err := s.run(ctx, []string{"./..."})
+			return testsThatRan(t, dir), err
+		}
+
+		if _, err := run(interruptOnceStarted(t, dir)); !errors.Is(err, context.Canceled) {
+			t.Fatalf("kind %d: the first run ended with %v", k, err)
+		}
+		for _, want := range [][]string{want, nil} {
+			if ran, err := run(t.Context()); err != nil || !slices.Equal(ran, want) {
+				t.Errorf("kind %d: ran %v, want %v (%v)", k, ran, want, err)
+			}
+		}
+	}
+}
+
 func TestOnlyFailuresBeforeAnInterruptionCount(t *testing.T) {
 	testenv.NeedsPrograms(t)
 	const (

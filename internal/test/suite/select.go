@@ -14,6 +14,12 @@ func (j job) among(tests []test) []test {
 	})
 }
 
+// without returns the job less some of its top-level tests.
+func (j job) without(tests []string) job {
+	j.skip = strings.TrimPrefix(j.skip+"|^("+strings.Join(tests, "|")+")$", "|")
+	return j
+}
+
 // narrow limits the jobs to the wanted tests.
 func narrow(jobs []job, tests map[string][]test, wanted func(pkg string, t test) bool) []job {
 	var rest []job
@@ -59,7 +65,7 @@ func withoutRepeats(jobs []job, earlier []record) []job {
 			if len(complete) == len(earlier[i].Tests) && len(complete) > 0 {
 				continue
 			}
-			j.skip = strings.TrimPrefix(j.skip+"|^("+strings.Join(complete, "|")+")$", "|")
+			j = j.without(complete)
 		}
 		rest = append(rest, j)
 	}

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -227,15 +228,14 @@ func (s *suite) queue(ctx context.Context, jobs []job, capacity int) {
 
 // collect prints and keeps the results of a job that has ended.
 func (s *suite) collect(ctx context.Context, results []result) {
-	// A job that was killed while the run continues stays, so that the run fails.
-	if ctx.Err() != nil {
-		results = slices.DeleteFunc(results, func(r result) bool { return r.interrupted })
-	}
-
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.results = append(s.results, results...)
 	for _, r := range results {
+		// A job that was killed while the run continues stays, so that the run fails.
+		if r.interrupted && ctx.Err() != nil {
+			continue
+		}
+		s.results = append(s.results, r)
 		r.print(s.out)
 	}
 	if s.journal == nil {
@@ -276,6 +276,7 @@ func (s *suite) execute(ctx context.Context, j job) []result {
 		results = splitBatch(j.members, s.module, events.text)
 	} else {
 		own.outcome = readEvents(bytes.NewReader(events.text))
+		maps.Copy(own.ended, j.before)
 		own.err = cmp.Or(err, own.checkSelection(j))
 	}
 	results = append(results, own)
