@@ -28,7 +28,16 @@ type CredentialsError struct {
 	cause error
 }
 
-func (e *CredentialsError) Error() string { return "no credentials: " + e.cause.Error() }
+func (e *CredentialsError) Error() string {
+	text := "no credentials: " + e.cause.Error()
+
+	// The instance's role is the last source of the SDK's chain, whose error names no other.
+	op, ok := errors.AsType[*smithy.OperationError](e.cause)
+	if ok && op.ServiceID == "ec2imds" {
+		text += " (without an instance role, set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY)"
+	}
+	return text
+}
 
 // passes reports whether asking again may help: it does when a service was asked,
 // whatever it said, and not when there was none to ask.

@@ -81,7 +81,7 @@ func TestNoCredentialsAnywhere(t *testing.T) {
 	t.Setenv("AWS_CONTAINER_CREDENTIALS_FULL_URI", "")
 	cfg.AccessKey, cfg.SecretKey = "", ""
 	_, err := openStore(t, cfg).Get(t.Context(), "k")
-	if err == nil || !strings.Contains(err.Error(), "(attempt 1): no credentials: ") {
+	if err == nil || !strings.Contains(err.Error(), "(attempt 1): no credentials: ") || !strings.Contains(err.Error(), "set AWS_ACCESS_KEY_ID") {
 		t.Errorf("got %v", err)
 	}
 }

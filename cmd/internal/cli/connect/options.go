@@ -113,7 +113,11 @@ func (c *Options) Check(cmd *cobra.Command) error {
 	if c.KMSKey != "" && !strings.HasPrefix(c.Encryption, "aws:kms") {
 		return usage.Errorf(cmd, "--store-kms-key needs --store-encryption aws:kms")
 	}
-	if _, host, _ := strings.Cut(c.Endpoint, "://"); strings.Contains(host, "::") && !strings.Contains(host, "[") {
+	_, host, isURL := strings.Cut(c.Endpoint, "://")
+	if c.Endpoint != "" && !isURL {
+		return usage.Errorf(cmd, "--store-endpoint must begin with https:// or http://, as in https://%s", c.Endpoint)
+	}
+	if strings.Contains(host, "::") && !strings.Contains(host, "[") {
 		return usage.Errorf(cmd, "--store-endpoint needs an IPv6 address in brackets, as in http://[fd00::5]:9000")
 	}
 	if c.Cluster != "" {

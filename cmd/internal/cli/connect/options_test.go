@@ -90,6 +90,8 @@ func TestConnectionCheck(t *testing.T) {
 		{Options{Etcd: []string{"https://h"}}, "has no port"},
 		{Options{Etcd: []string{"https://h:2379"}, EtcdCert: "c"}, "go together"},
 		{Options{Encryption: "aws:kms", KMSKey: "k"}, ""},
+		{Options{Endpoint: "http://s3.example.com:9000"}, ""},
+		{Options{Endpoint: "s3.example.com:9000"}, "as in https://s3.example.com:9000"},
 		{Options{Encryption: "yes"}, "--store-encryption must be"},
 		{Options{Encryption: "AES256", KMSKey: "k"}, "--store-kms-key needs"},
 	} {

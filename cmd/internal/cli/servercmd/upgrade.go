@@ -30,6 +30,7 @@ upgrade. The command does not wait for that.`,
 	p := addDryRun(cmd)
 	return onInstallation(cmd, func(ctx context.Context, in *operator.Installation, _ []string) error {
 		err := in.Upgrade(ctx, node.Version(), p.Preview)
-		return p.conclude(err, "All servers run Redoubt "+node.Version()+". Clusters that are not pinned follow, one at a time.")
+		return p.conclude(err, "All servers run Redoubt "+node.Version()+". Clusters that are not pinned follow, one at a time.\n"+
+			"An unhealthy or rolled-back cluster stops that, and `redoubt server ls` then names it.")
 	})
 }

@@ -63,7 +63,8 @@ func (t *Target) resolveAPI(cmd *cobra.Command) (err error) {
 	}
 	if a.Token+a.TokenFile+a.GitHubAudience == "" && t.need != OnlyAPI {
 		direct := (&connect.Options{Cluster: t.Conn.Cluster}).Missing(!t.NoEtcd, !t.NoStore)
-		return usage.Errorf(cmd, "connecting to a cluster also requires %s, or a token for its control plane (REDOUBT_TOKEN)", strings.Join(direct, ", "))
+		return usage.Errorf(cmd, "connecting to a cluster also requires %s, or a token for its control plane (REDOUBT_TOKEN).\n"+
+			"For an installation of `redoubt server`, you can also run this command on one of its servers", strings.Join(direct, ", "))
 	}
 	t.API, err = a.Open(cmd)
 	return err

@@ -13,6 +13,8 @@ func New() *cobra.Command {
 		`An upgraded cluster keeps writing a format that the previous release reads, until the
 upgrade is finalized. "redoubt status" shows whether a format level is waiting.
 
+To start an upgrade, install the new package and run "redoubt server upgrade".
+
 `+exit.Help)
 	cmd.AddCommand(newFinalize(), newRollback())
 	return cmd
