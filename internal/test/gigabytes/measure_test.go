@@ -94,12 +94,19 @@ func (tr *trial) countEvents(t *testing.T) (finish func()) {
 	}
 }
 
-// watchFailovers counts the new terms in the first shard of a cluster, which need not exist.
+// watchFailovers counts the new terms in the first shard of a cluster, which need not exist. It logs each request
+// for a planned failover, which has the cause.
 func (s *site) watchFailovers(t *testing.T, cluster string) (stop func() int) {
 	shard := etcdfence.Open(s.east.etcd, cluster, 0, etcdfence.Options{})
 	ctx, cancel := context.WithCancel(t.Context())
 	epochs := map[int64]bool{}
 	var watcher sync.WaitGroup
+	watcher.Go(func() {
+		err := shard.WatchHandover(ctx, func(h etcdfence.Handover) { t.Logf("a failover of %s was requested: %+v", cluster, h) })
+		if ctx.Err() == nil {
+			t.Errorf("watch the failover requests of %s: %v", cluster, err)
+		}
+	})
 	watcher.Go(func() {
 		err := shard.WatchLeader(ctx, func(l *etcdfence.Leader) {
 			if l != nil {

@@ -43,9 +43,9 @@ func newHardware(t *testing.T, size int64) cluster.Hardware {
 	return cluster.NewHardware(t, serverMemory(size), 2*size+diskReserve, diskRate)
 }
 
-// patience bounds each command and each wait. It allows for a job that handles only 3 MB/s.
+// patience bounds each command and each wait, against hangs. On a slow machine, an undo handles less than 3 MB/s.
 func patience(size int64) time.Duration {
-	return cluster.Patience + time.Duration(size/3e6)*time.Second
+	return cluster.Patience + time.Duration(size/15e5)*time.Second
 }
 
 // checkDiskRate fails if the throttle has no effect on a machine's buffered writes. Load can only slow them further.
