@@ -26,8 +26,9 @@ func (d Distance) Nearer(other Distance) bool {
 const (
 	// MinSamples is how many round trips to a member make a distance.
 	MinSamples = 8
-	// window is how many are kept. Their minimum counts, because load only ever adds to a round trip.
-	window = 30
+	// window is how many are kept: those of an hour. Their minimum counts, because load only ever adds to a round
+	// trip. A restore or an import can add more than minGain to every round trip for minutes.
+	window = 1800
 	// maxMisses is how many probes in a row may miss the leader before the distance is unknown.
 	maxMisses = 2
 	// minChange is the smallest change of a distance that is reported, if it is also a fifth of the distance.

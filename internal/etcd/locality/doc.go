@@ -9,7 +9,7 @@
 //
 // Neither affects safety, which rests on the campaign's transaction alone. The package does no I/O and reads no clock.
 //
-// Every 2 s, each node sends a status request to every etcd member, and takes the minimum of the last 30
+// Every 2 s, each node sends a status request to every etcd member, and takes the minimum of the last hour's
 // round trips to the leader as its distance. It publishes that under nodes/, and rewrites it only after a
 // clear change. The head start is 30 ms, and a named successor does not wait. The primary requests a failover
 // once the conditions for it have held for 10 s. It writes the same request key as an operator, but never

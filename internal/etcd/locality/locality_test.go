@@ -41,6 +41,7 @@ func TestMeter(t *testing.T) {
 		{"a new leader is known at once", 1, 2, 300 * us, 5000 * us, Distance{2, 2000 * us}},
 		{"a short election changes nothing", maxMisses, 0, 300 * us, 5000 * us, Distance{2, 2000 * us}},
 		{"the leader stays unreachable", 1, 0, 300 * us, 5000 * us, Distance{}},
+		{"half an hour of load changes nothing", 900, 2, 300 * us, 5000 * us, Distance{2, 2000 * us}},
 		{"old samples expire", window, 2, 300 * us, 5000 * us, Distance{2, 5000 * us}},
 	} {
 		var got Distance

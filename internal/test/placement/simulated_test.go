@@ -18,8 +18,8 @@ import (
 
 const (
 	zoneLatency = 2 * time.Millisecond
-	// measured is long enough for the nodes to forget their earlier distances.
-	measured = 65 * time.Second
+	// measured is long enough for the nodes to publish their distances.
+	measured = 20 * time.Second
 	// moved is long enough for a move that is due.
 	moved = locality.Settle + 5*time.Second
 )
@@ -34,16 +34,25 @@ type zones struct {
 func inZones(t *testing.T, test func(z *zones)) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {
-		z := &zones{t: t, Shard: sim.Start(t, sim.Options{})}
+		// A node remembers its shortest round trip, so all start far away.
+		approach := map[*sim.Node]func(){}
+		z := &zones{t: t, Shard: sim.Start(t, sim.Options{Prepare: func(s *sim.Shard) {
+			for _, n := range s.Nodes {
+				approach[n] = delay(s, n, zoneLatency)
+			}
+		}})}
 		z.first, _ = z.primary()
 		replicas := slices.DeleteFunc(slices.Clone(z.Nodes), func(n *sim.Node) bool { return n == z.first })
 		z.near, z.far = replicas[0], replicas[1]
-		for _, n := range []*sim.Node{z.first, z.far} {
-			z.Fabric.Add(fabric.Rule{From: n.ID, To: memetcd.Host, Delay: zoneLatency}, fabric.Rule{From: memetcd.Host, To: n.ID, Delay: zoneLatency})
-		}
+		approach[z.near]()
 		time.Sleep(measured)
 		test(z)
 	})
+}
+
+// delay slows both directions between a node and etcd.
+func delay(s *sim.Shard, n *sim.Node, by time.Duration) (remove func()) {
+	return s.Fabric.Add(fabric.Rule{From: n.ID, To: memetcd.Host, Delay: by}, fabric.Rule{From: memetcd.Host, To: n.ID, Delay: by})
 }
 
 func (z *zones) ok(err error) {
@@ -97,6 +106,16 @@ func TestPrimaryMovesOnlyWithTheSetting(t *testing.T) {
 		if got, err := z.near.Do(z.t.Context(), "GET", "k"); got != "v" {
 			z.t.Errorf("GET: %v, %v", got, err)
 		}
+	})
+}
+
+// A restore or an import slows every round trip of the primary's server.
+func TestBusyPrimaryStays(t *testing.T) {
+	inZones(t, func(z *zones) {
+		z.follow()
+		z.expect(moved, z.near, locality.Nearest)
+		delay(z.Shard, z.near, 3*zoneLatency)
+		z.expect(3*time.Minute, z.near, locality.Nearest)
 	})
 }
 

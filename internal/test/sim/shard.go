@@ -33,6 +33,7 @@ type Options struct {
 	Seed      uint64             // of the latencies
 	Nodes     int                // default 3
 	Login     bool               // clients must log in as a managed user, and the default user is off, as in an installation
+	Prepare   func(*Shard)       // called before the nodes first start
 	Configure func(*node.Config) // called at each start of a node
 	Log       io.Writer          // of all nodes; default: the test's output
 }
@@ -67,6 +68,9 @@ func Start(t testing.TB, o Options) *Shard {
 		s.Nodes = append(s.Nodes, &Node{
 			ID: fmt.Sprint("n", i+1), Addr: fmt.Sprint("127.0.0.1:", 7001+i), PrimaryAddr: fmt.Sprint("127.0.0.1:", 7101+i), shard: s,
 		})
+	}
+	if o.Prepare != nil {
+		o.Prepare(s)
 	}
 	s.StartAll()
 	if err := s.AwaitHealthy(t.Context()); err != nil {
