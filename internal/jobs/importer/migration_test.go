@@ -2,6 +2,7 @@ package importer
 
 import (
 	"fmt"
+	"maps"
 	"strings"
 	"testing"
 
@@ -27,6 +28,22 @@ func startSourceCluster(t *testing.T, build testenv.RedisBuild, ranges ...string
 		})
 	}
 	return nodes
+}
+
+// awaitAgreement waits until the given nodes are the cluster's only primaries, and all know each other's slots.
+func awaitAgreement(t *testing.T, primaries ...*peer) {
+	t.Helper()
+	eventually(t, "the nodes to agree on the slots", func() bool {
+		first := parseLayout(primaries[0].do("CLUSTER NODES"))
+		for _, p := range primaries {
+			l := parseLayout(p.do("CLUSTER NODES"))
+			same := maps.EqualFunc(l.shards, first.shards, func(a, b clusterNode) bool { return a.slots == b.slots })
+			if !same || l.moving || len(l.shards) != len(primaries) || l.shards[l.mine].slots == "" {
+				return false
+			}
+		}
+		return true
+	})
 }
 
 // waitsForSlots waits until an attempt has been given up before it changed anything.

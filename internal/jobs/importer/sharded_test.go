@@ -239,6 +239,8 @@ func sourceCluster(t *testing.T, to *sharded) {
 	r.switched()
 	to.wantSame(heir, high, added)
 
+	// Only a running import waits for the cluster's gossip.
+	awaitAgreement(t, heir, high, added)
 	begin(t, Config{Target: to.primaries[0].Server, Sources: []Server{heir.Server, high.Server}, Replace: true}).refused("add a source for each of " + added.Address)
 	to.cli(0, "Point your applications", "--from", added.Address, "--scan", "--replace", "--switch", "--writers-stopped")
 	to.wantSame(heir, high, added)
