@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"runtime/debug"
 	"sync"
 	"time"
 
@@ -58,7 +57,7 @@ func (r *Repo) memoryGuard(shard int) func(int64) bool {
 	return func(bytes int64) bool {
 		enough := free() >= bytes
 		if !enough && granted { // passes within the budget leave too little garbage to be worth a collection
-			debug.FreeOSMemory()
+			memlimit.Release()
 			enough = free() >= bytes
 		}
 		if granted = granted || enough; !enough {

@@ -1,9 +1,10 @@
 package large
 
 import (
-	"runtime"
 	"runtime/debug"
 	"runtime/metrics"
+
+	"github.com/redoubtdb/redoubt/internal/base/memlimit"
 )
 
 // Go grants an allocation beyond GOMEMLIMIT at once, and only then starts to collect. A few very large ones in a row,
@@ -17,7 +18,7 @@ const collectShare = 64
 func collectBefore(n uint64) {
 	limit := uint64(debug.SetMemoryLimit(-1))
 	if n >= limit/collectShare && inUse()+n > limit {
-		runtime.GC()
+		memlimit.Collect()
 	}
 }
 

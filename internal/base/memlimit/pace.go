@@ -99,5 +99,5 @@ func nodeSize(available, goMemLimit, maxmemory int64) int64 {
 	return size
 }
 
-// worthSetting ignores small changes of GOGC, because each change briefly stops all goroutines.
+// worthSetting ignores small changes of GOGC, because a lower value may cost a collection.
 func worthSetting(current, next int) bool { return 4*next > 5*current || 5*next < 4*current }

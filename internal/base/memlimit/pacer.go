@@ -3,7 +3,6 @@ package memlimit
 import (
 	"context"
 	"os"
-	"runtime"
 	"runtime/debug"
 	"runtime/metrics"
 	"time"
@@ -49,7 +48,7 @@ func PaceCollector(ctx context.Context, maxmemory func() int64, activity Activit
 			continue
 		}
 		if next < percent && w.overruns(next) {
-			runtime.GC() // the lower value would start a collection too, but without room
+			Collect() // the lower value would start a collection too, but without room
 		}
 		percent = next
 		debug.SetGCPercent(percent)

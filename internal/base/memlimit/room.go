@@ -1,9 +1,6 @@
 package memlimit
 
-import (
-	"os"
-	"runtime/debug"
-)
+import "os"
 
 // Room is how much this process may still grow: what is Free, within GOMEMLIMIT.
 func Room() int64 { return max(0, min(Free(), softLimit()-Private(os.Getpid()))) }
@@ -14,6 +11,6 @@ func Reclaiming(free func() int64, need int64) int64 {
 	if now := free(); now >= need {
 		return now
 	}
-	debug.FreeOSMemory()
+	Release()
 	return free()
 }

@@ -2,11 +2,11 @@ package defrag
 
 import (
 	"context"
-	"runtime/debug"
 	"time"
 
 	"github.com/redoubtdb/redoubt/internal/base/arena"
 	"github.com/redoubtdb/redoubt/internal/base/heapmove"
+	"github.com/redoubtdb/redoubt/internal/base/memlimit"
 	"github.com/redoubtdb/redoubt/node/keyspace"
 )
 
@@ -105,7 +105,7 @@ func (d *Defragmenter) RunCollections(ctx context.Context) {
 			return
 		}
 		began := time.Now()
-		debug.FreeOSMemory()
+		memlimit.Release()
 		took := time.Since(began)
 		d.env.Lock.Lock()
 		d.heap.phase, d.heap.collectedAt, d.heap.collectedIn = heapCollected, time.Now(), took

@@ -2,10 +2,10 @@ package admin
 
 import (
 	"fmt"
-	"runtime/debug"
 	runtimemetrics "runtime/metrics"
 	"strings"
 
+	"github.com/redoubtdb/redoubt/internal/base/memlimit"
 	"github.com/redoubtdb/redoubt/node/command"
 	"github.com/redoubtdb/redoubt/node/internal/engine"
 )
@@ -86,7 +86,7 @@ func (a *Admin) purge() {
 		defer a.purging.Store(false)
 		for a.engine.Release() {
 		}
-		debug.FreeOSMemory()
+		memlimit.Release()
 	})
 }
 
