@@ -10,8 +10,7 @@ import (
 	"strconv"
 	"strings"
 	"time"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"github.com/redoubtdb/redoubt/control/spec"
 	"github.com/redoubtdb/redoubt/control/store"
@@ -101,7 +100,7 @@ func (a *API) serve(route route) http.Handler {
 		began := time.Now()
 		ctx, cancel := context.WithTimeout(hr.Context(), requestTimeout)
 		defer cancel()
-		r := &request{Request: hr.WithContext(ctx), answer: w, id: uuid.NewString()}
+		r := &request{Request: hr.WithContext(ctx), answer: w, id: uuid.NewV4().String()}
 		r.from, r.via = clientOf(hr, a.access.TrustedProxies)
 		w.Header().Set(requestHeader, r.id)
 		w.Header().Set("Cache-Control", "no-store")

@@ -6,8 +6,7 @@ import (
 	"net/http"
 	"net/url"
 	"strconv"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"github.com/redoubtdb/redoubt/control/spec"
 	"github.com/redoubtdb/redoubt/control/wire"
@@ -32,7 +31,7 @@ func (r *Resources[In, Out]) List(ctx context.Context) ([]wire.Resource[Out], er
 
 // Create makes one. The resource that is returned names the operation to wait for.
 func (r *Resources[In, Out]) Create(ctx context.Context, in In) (*wire.Resource[Out], error) {
-	return r.send(ctx, call{method: http.MethodPost, path: []string{r.kind}, body: bodyOf(in, false), key: uuid.NewString()})
+	return r.send(ctx, call{method: http.MethodPost, path: []string{r.kind}, body: bodyOf(in, false), key: uuid.NewV4().String()})
 }
 
 // Update replaces all that is asked for, if the resource is at that version;

@@ -110,9 +110,9 @@ var _ = register([]deriveCase{
 
 func TestAdviceFitsTheCause(t *testing.T) {
 	for want, change := range map[string]func(*fixture){
-		"Finish the upgrade":                        func(f *fixture) { f.replica.Answer.Vitals = nil },
-		"was rolled back from v2":                   func(f *fixture) { f.replica.Answer.Vitals, f.cluster.Status.Upgrade.RolledBackFrom = nil, "v2" },
-		"is pinned":                                 func(f *fixture) { f.replica.Answer.Vitals, f.cluster.Spec.UpgradePolicy = nil, spec.UpgradePinned },
+		"Finish the upgrade":      func(f *fixture) { f.replica.Answer.Vitals = nil },
+		"was rolled back from v2": func(f *fixture) { f.replica.Answer.Vitals, f.cluster.Status.Upgrade.RolledBackFrom = nil, "v2" },
+		"is pinned":               func(f *fixture) { f.replica.Answer.Vitals, f.cluster.Spec.UpgradePolicy = nil, spec.UpgradePinned },
 		"cluster delete shop --skip-final-snapshot": (*fixture).rebuiltWithoutMirror,
 		"correct the clock of a":                    func(f *fixture) { f.clocks(-time.Hour, 0, 0); f.Installation.Quorum = false },
 		"repair the disk of b":                      func(f *fixture) { f.syncs(3, 2, 900, 2); f.Installation.Quorum = false },

@@ -26,8 +26,8 @@ func parseCalendar(s string, now time.Time) (time.Time, error) {
 	m := clock.FindStringSubmatch(s)
 	if m == nil {
 		date, name := s, ""
-		if i := strings.LastIndexByte(s, ' '); i >= 0 && isUTC(s[i+1:]) {
-			date, name = s[:i], s[i+1:]
+		if before, last, ok := strings.CutLast(s, " "); ok && isUTC(last) {
+			date, name = before, last
 		}
 		z, _, _ := cutZone(name, now.Location())
 		day, err := parseDate(date, now.In(z.location))

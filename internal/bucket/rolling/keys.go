@@ -26,9 +26,9 @@ func keyOf(name string, index int) string {
 
 // parseKey is the inverse of keyOf.
 func parseKey(key string) (name string, index int) {
-	if i := strings.LastIndexByte(key, '-'); i >= 0 {
-		n, err := strconv.Atoi(strings.TrimSuffix(key[i+1:], suffix))
-		if name = key[:i] + suffix; err == nil && keyOf(name, n) == key {
+	if stem, number, ok := strings.CutLast(key, "-"); ok {
+		n, err := strconv.Atoi(strings.TrimSuffix(number, suffix))
+		if name = stem + suffix; err == nil && keyOf(name, n) == key {
 			return name, n
 		}
 	}

@@ -68,11 +68,11 @@ func ParseURL(text string) (s Server, err error) {
 	if strings.Contains(tail, "@") {
 		return Server{}, errLogin
 	}
-	if i := strings.LastIndexByte(authority, '@'); i >= 0 {
-		if s.User, s.Password, err = parseLogin(authority[:i]); err != nil {
+	if login, address, ok := strings.CutLast(authority, "@"); ok {
+		if s.User, s.Password, err = parseLogin(login); err != nil {
 			return Server{}, err
 		}
-		authority = authority[i+1:]
+		authority = address
 	}
 	if s.Address, err = parseAddress(authority); err == nil {
 		err = s.applyTail(tail)

@@ -19,7 +19,7 @@ func newRepository(t *testing.T, files map[string]string) string {
 	t.Helper()
 	dir := t.TempDir()
 	git(t, dir, "init", "-qb", "main")
-	writeFiles(t, dir, map[string]string{"go.mod": "module sample\ngo 1.26\n", ".gitignore": "/bin/\n/ran\n/started\n"})
+	writeFiles(t, dir, map[string]string{"go.mod": "module sample\ngo 1.27\n", ".gitignore": "/bin/\n/ran\n/started\n"})
 	writeFiles(t, dir, files)
 	return dir
 }

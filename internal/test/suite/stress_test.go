@@ -19,7 +19,7 @@ func TestStressPicksTouchedTests(t *testing.T) {
 	dir := t.TempDir()
 	git(t, dir, "init", "-qb", "main")
 	writeFiles(t, dir, map[string]string{
-		"go.mod": "module sample\ngo 1.26\n",
+		"go.mod": "module sample\ngo 1.27\n",
 		"p/a_test.go": prelude + `
 const limit = 1
 func helper() int { return limit }

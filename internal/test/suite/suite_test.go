@@ -42,7 +42,7 @@ func runSample(t *testing.T, s *suite, files map[string]string) (ran []string, o
 	t.Helper()
 	testenv.NeedsPrograms(t)
 	dir := t.TempDir()
-	files["go.mod"], files["ran"] = "module sample\ngo 1.26\n", ""
+	files["go.mod"], files["ran"] = "module sample\ngo 1.27\n", ""
 	writeFiles(t, dir, files)
 	var out strings.Builder
 	s.dir, s.cpus, s.out = dir, 1, &out

@@ -13,7 +13,7 @@ func TestLinuxOnlyCallIsFound(t *testing.T) {
 	testenv.NeedsPrograms(t)
 	dir := t.TempDir()
 	if err := os.CopyFS(dir, fstest.MapFS{
-		"go.mod": {Data: []byte("module sample\ngo 1.26\n")},
+		"go.mod": {Data: []byte("module sample\ngo 1.27\n")},
 		"a.go":   {Data: []byte("package a\nimport \"syscall\"\nfunc F() { syscall.EpollCreate1(0) }\n")},
 	}); err != nil {
 		t.Fatal(err)
