@@ -25,7 +25,7 @@ func (f *front) startAzure(t testenv.TB) (keys [2]string) {
 	}
 	f.start(t, func(port string) testenv.Command {
 		return testenv.Command{
-			Name: "azurite", Path: installed(t, "azurite-node/bin/node"), Dir: t.TempDir(), Env: []string{"AZURITE_ACCOUNTS=" + accounts},
+			Name: "azurite", Path: testenv.Tool(t, "node"), Dir: t.TempDir(), Env: []string{"AZURITE_ACCOUNTS=" + accounts},
 			Args: []string{
 				installed(t, "azurite/node_modules/.bin/azurite-blob"), "--blobHost", "127.0.0.1", "--blobPort", port,
 				"--blobKeepAliveTimeout", "3600", "--inMemoryPersistence", "--disableTelemetry", "--silent",

@@ -36,7 +36,7 @@ func javaPrograms(t *testing.T) (programs []testenv.Command) {
 	sources, err := filepath.Glob("java/*.java")
 	must(t, err)
 	// The two excluded kinds of warning are about the libraries' jar files.
-	args := []string{"-J-XX:TieredStopAtLevel=1", "-proc:none", "-Xlint:all,-classfile,-path", "-Werror", "-cp", jars, "-d", classes}
+	args := []string{"-J-XX:TieredStopAtLevel=1", "--release", "25", "-proc:none", "-Xlint:all,-classfile,-path", "-Werror", "-cp", jars, "-d", classes}
 	if out, err := exec.CommandContext(t.Context(), testenv.Tool(t, "javac"), append(args, sources...)...).CombinedOutput(); err != nil {
 		t.Fatalf("javac: %v\n%s", err, out)
 	}

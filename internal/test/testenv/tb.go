@@ -126,7 +126,7 @@ func findTool(root, name string) (string, error) {
 	switch name {
 	case "etcd", "etcdctl", "versitygw", string(Redis62), string(Redis74), string(Redis8), string(Valkey9):
 		return exec.LookPath(filepath.Join(root, ".tools", "bin", name))
-	case "helm", "terraform", "node": // scripts/bootstrap brings one where the search path has none that fits
+	case "helm", "terraform", "node", "java", "javac": // scripts/bootstrap brings one where the search path has none that fits
 		if path, err := exec.LookPath(filepath.Join(root, ".tools", "bin", name)); err == nil {
 			return path, nil
 		}
