@@ -99,7 +99,9 @@ func TestAuditUnderObjectLock(t *testing.T) {
 	etcd, server := stores.StartEtcd(t, 1, stores.EtcdOptions{}), stores.StartVersityGW(t)
 	useKeys(t, server.S3Access)
 	c, bucket := server.Client(), aws.String("audit")
-	if _, err := c.CreateBucket(t.Context(), &s3.CreateBucketInput{Bucket: bucket, ObjectLockEnabledForBucket: aws.Bool(true)}); err != nil {
+	request := server.BucketRequest(*bucket)
+	request.ObjectLockEnabledForBucket = aws.Bool(true)
+	if _, err := c.CreateBucket(t.Context(), request); err != nil {
 		t.Fatal(err)
 	}
 	remove := func(store string) string {

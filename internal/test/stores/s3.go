@@ -13,6 +13,7 @@ import (
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/s3"
+	"github.com/aws/aws-sdk-go-v2/service/s3/types"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 )
 
@@ -95,10 +96,16 @@ func startVersityGW(t testenv.TB, files *testenv.TLS, flags ...string) *S3 {
 		return []*testenv.Process{s.proc}
 	}
 	testenv.StartServer(t, "versitygw", launch, s.ready)
-	if _, err := s.Client().CreateBucket(context.Background(), &s3.CreateBucketInput{Bucket: &s.Bucket}); err != nil {
+	if _, err := s.Client().CreateBucket(context.Background(), s.BucketRequest(s.Bucket)); err != nil {
 		t.Fatalf("create bucket %s: %v", s.Bucket, err)
 	}
 	return s
+}
+
+// BucketRequest asks for a new bucket in the server's region. Like S3, versitygw refuses a request that names none.
+func (s *S3) BucketRequest(name string) *s3.CreateBucketInput {
+	location := &types.CreateBucketConfiguration{LocationConstraint: types.BucketLocationConstraint(s.Region)}
+	return &s3.CreateBucketInput{Bucket: &name, CreateBucketConfiguration: location}
 }
 
 // Renew has clients that are made later use the certificates of now, after the
