@@ -3,6 +3,7 @@ package flags
 import (
 	"errors"
 	"fmt"
+	"math/big"
 	"regexp"
 	"slices"
 	"strconv"
@@ -105,12 +106,18 @@ func valueError(err error) error {
 	switch {
 	case !errors.As(err, &bad):
 		return err
-	case errors.Is(err, strconv.ErrRange):
+	case errors.Is(err, strconv.ErrRange) || overflows(bad.GetFlag().Value.Type(), bad.GetValue()):
 		return fmt.Errorf("%q is too large", bad.GetValue())
 	case expected[bad.GetFlag().Value.Type()] != "":
 		return fmt.Errorf("%q is not %s", bad.GetValue(), expected[bad.GetFlag().Value.Type()])
 	}
 	return bad.Unwrap()
+}
+
+// overflows reports whether an integer flag can have refused a value only for its size. pflag does not give the reason.
+func overflows(flagType, value string) bool {
+	n, whole := new(big.Int).SetString(value, 0)
+	return whole && (strings.HasPrefix(flagType, "int") || strings.HasPrefix(flagType, "uint") && n.Sign() > 0)
 }
 
 // ExplainError explains a command line that cannot be parsed.
