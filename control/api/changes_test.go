@@ -70,7 +70,7 @@ func TestStreamEndsWithItsRight(t *testing.T) {
 	var got []string
 	for _, line := range stop() {
 		if e := parsed[audit.Event](t, line); strings.HasPrefix(e.Action, "cluster.changes") && e.Cluster == "shop" && e.Actor != "" {
-			got = append(got, fmt.Sprintf("%s %s %s%s", e.Action, e.Outcome, e.Changes["match"].To, e.Reason))
+			got = append(got, fmt.Sprintf("%s %s %s%s", e.Action, e.Outcome, string(e.Changes["match"].To), e.Reason))
 		}
 	}
 	ends(stopped(), wire.ProblemBusy)

@@ -27,7 +27,7 @@ func TestDataRequestsAreCheckedAndAudited(t *testing.T) {
 	var got []string
 	for _, line := range end()[1:4] {
 		e := parsed[audit.Event](t, line)
-		got = append(got, fmt.Sprintf("%s %s %s %s", e.Cluster, e.Action, e.Outcome, e.Changes["key"].To))
+		got = append(got, fmt.Sprintf("%s %s %s %s", e.Cluster, e.Action, e.Outcome, string(e.Changes["key"].To)))
 	}
 	if want := []string{`shop cluster.history ok ["\\x00\\xff"]`, "shop cluster.value failed ", "shop cluster.keys denied "}; !slices.Equal(got, want) {
 		t.Errorf("audited: %q", got)

@@ -27,9 +27,9 @@ func TestDeltasOfDocuments(t *testing.T) {
 		if len(deltas) != 1 {
 			t.Fatalf("%s: %d deltas", c[0], len(deltas))
 		}
-		got := fmt.Sprintf("%d %s", deltas[0].Length, deltas[0].Value)
+		got := fmt.Sprintf("%d %s", deltas[0].Length, string(deltas[0].Value))
 		for _, op := range deltas[0].JSONPatch {
-			got += fmt.Sprintf(" %s %s %s", op.Op, op.Path, op.Value)
+			got += fmt.Sprintf(" %s %s %s", op.Op, op.Path, string(op.Value))
 		}
 		if got = strings.Join(strings.Fields(got), " "); got != c[1] {
 			t.Errorf("%s\n got %s\nwant %s", c[0], got, c[1])

@@ -63,7 +63,7 @@ func brief(all []Change) string {
 			}
 		}
 		for _, v := range c.Values {
-			parts = append(parts, fmt.Sprintf("%d %s=%s", v.DB, v.Key, v.Value))
+			parts = append(parts, fmt.Sprintf("%d %s=%s", v.DB, v.Key, string(v.Value)))
 		}
 		changes = append(changes, strings.Join(parts, "; "))
 	}

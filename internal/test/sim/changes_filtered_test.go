@@ -24,7 +24,7 @@ func valuesOf(ctx context.Context, stream *changes.Stream) (values []string, _ e
 			}
 			for _, v := range c.Values {
 				if strings.HasSuffix(string(v.Key), "k") {
-					values = append(values, fmt.Sprintf("%s=%s", v.Key, v.Value))
+					values = append(values, fmt.Sprintf("%s=%s", v.Key, string(v.Value)))
 				}
 			}
 		}
