@@ -159,10 +159,10 @@ func TestSettingsAreFlags(t *testing.T) {
 	}
 	for _, file := range files {
 		for _, m := range regexp.MustCompile(`REDOUBT_(\w+)`).FindAllStringSubmatch(readFile(t, file), -1) {
-			flag := "   --" + strings.ToLower(strings.ReplaceAll(m[1], "_", "-")) + " "
+			flag := regexp.MustCompile("   --" + strings.ToLower(strings.ReplaceAll(m[1], "_", "-")) + `[ \[]`)
 			onlyHosts := m[1] == "PEER_STORE"
 			ofHosts := onlyHosts || m[1] == "ENCRYPTION_KEY" || m[1] == "AUDIT_STORE"
-			if !onlyHosts && !strings.Contains(control, flag) || ofHosts && !strings.Contains(agent, flag) {
+			if !onlyHosts && !flag.MatchString(control) || ofHosts && !flag.MatchString(agent) {
 				t.Errorf("%s sets %s, which is no flag", file, m[0])
 			}
 		}

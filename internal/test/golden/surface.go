@@ -141,7 +141,7 @@ func (s Surface) addPrinted(script string, printed []byte) error {
 
 var (
 	commandLine = regexp.MustCompile(`^  ([a-z][a-z-]*) +\S`)
-	flagLine    = regexp.MustCompile(`^ +(?:(-\w), )?--([a-z0-9-]+)(?: (\w+))?   .*?(?:\(default ("[^"]*"|\S+)\))?$`)
+	flagLine    = regexp.MustCompile(`^ +(?:(-\w), )?--([a-z0-9-]+)(?:\[=true\|false\])?(?: (\w+))?   .*?(?:\(default ("[^"]*"|\S+)\))?$`)
 	// What a flag is by default stays, but for sizes, durations and the name of the host.
 	tuned     = regexp.MustCompile(`^\d+[a-zA-Z]`)
 	aliasLine = regexp.MustCompile(`^  (\w+(?:, \w+)+)$`)
@@ -237,7 +237,7 @@ func hidden(t testenv.TB, program, missing string) bool {
 		alias := regexp.MustCompile(`\nUsage:\n  ` + parent + ` [a-z].*\n\nAliases:\n.*, ` + last + `[,\n]`)
 		return alias.MatchString(out) || strings.Contains(out, "\n  "+missing+" ") || strings.Contains(out, "\n  "+missing+"\n")
 	case isDefault:
-		return !strings.Contains(out, name+" ")
+		return !strings.Contains(out, name+" ") && !strings.Contains(out, name+"[")
 	}
 	return !strings.Contains(out, "unknown ")
 }
