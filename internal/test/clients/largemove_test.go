@@ -5,6 +5,7 @@ import (
 	"errors"
 	"flag"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -87,10 +88,9 @@ func (m *hashModel) during(d *shardedDev, what string, fn func()) {
 	wg.Wait()
 
 	got, scan := map[string]string{}, d.client().HScan(t.Context(), largeHash, 0, "", 1000).Iterator()
-	for scan.Next(t.Context()) {
-		field := scan.Val()
-		scan.Next(t.Context())
-		if got[field] = scan.Val(); m.fields[field] == nil {
+	for pair := range slices.Chunk(slices.Collect(scan.Vals(t.Context())), 2) {
+		field := pair[0]
+		if got[field] = pair[1]; m.fields[field] == nil {
 			t.Fatalf("%s: field %s was never written", what, field)
 		}
 	}
