@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -12,15 +13,18 @@ import (
 	"github.com/redoubtdb/redoubt/node/command/commandtest"
 )
 
+var onlinePrimary = regexp.MustCompile(`master\W+replication-offset\W+\d+\W+health\W+online`)
+
 // wantSameSlotsAfterRedirect writes to shard 0's primary until change causes a redirect. It then asks all nodes for
-// the slots at once, as GLIDE does.
+// the slots at once, as GLIDE does, and for the shards, as go-redis does.
 func (c shardedTest) wantSameSlotsAfterRedirect(change func(replica *Node)) {
 	c.t.Helper()
 	time.Sleep(3 * time.Second) // a node that has just started does not campaign at once
-	var all []*commandtest.Talker
+	var all, others []*commandtest.Talker
 	for _, s := range c.Shards {
 		for _, n := range s.Nodes {
 			all = append(all, c.dial(n))
+			others = append(others, c.dial(n))
 		}
 	}
 	primary, replica := c.roles(0)
@@ -31,6 +35,14 @@ func (c shardedTest) wantSameSlotsAfterRedirect(change func(replica *Node)) {
 	}
 	for _, conn := range all {
 		conn.Send("CLUSTER SLOTS")
+	}
+	for _, conn := range others {
+		conn.Send("CLUSTER SHARDS")
+	}
+	for _, conn := range others {
+		if got := conn.Reply(); len(onlinePrimary.FindAllString(got, -1)) != len(c.Shards) {
+			c.t.Errorf("a primary is not online in\n%s", got)
+		}
 	}
 	first := all[0].Reply()
 	for _, conn := range all[1:] {

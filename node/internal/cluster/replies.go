@@ -113,8 +113,11 @@ func (r Report) Shards(w *resp.Writer) {
 
 func (r Report) shardsNode(n Node, primary bool) (f fields) {
 	f.add("id", n.ID)
-	if n.Port != 0 {
+	switch {
+	case n.Port != 0:
 		f.add("port", int64(n.Port))
+	case r.Client.TLS: // go-redis reads only this field if its TLS comes from a custom dialer
+		f.add("port", int64(n.TLSPort))
 	}
 	if n.TLSPort != 0 {
 		f.add("tls-port", int64(n.TLSPort))
@@ -130,6 +133,9 @@ func (r Report) shardsNode(n Node, primary bool) (f fields) {
 		f.add("role", "replica")
 	}
 	f.add("replication-offset", int64(n.Offset))
+	if primary && n.Health == Loading {
+		n.Health = Online // as in Redis, where only a replica is "loading"
+	}
 	f.add("health", n.Health.String())
 	return f
 }

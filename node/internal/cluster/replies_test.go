@@ -84,3 +84,22 @@ func TestRedirectAddresses(t *testing.T) {
 		}
 	}
 }
+
+// go-redis sends nothing to a primary that is not online, and ignores tls-port if it has a dialer of its own.
+func TestShardsDescribesAStartingNodeWithOnlyTLS(t *testing.T) {
+	starting := func(id string) Node {
+		return Node{ID: id, Endpoint: Endpoint{IP: "h", TLSPort: 7}, Health: Loading}
+	}
+	view := &View{Shards: []Shard{{Replicas: []Node{starting("a"), starting("b")}}}}
+	for tls, ports := range map[bool]string{true: "port :7 tls-port :7", false: "tls-port :7"} {
+		got := flat(Report{View: view, Client: Client{Prefer: ByIP, TLS: tls}}.Shards)
+		for _, want := range []string{
+			"id a " + ports + " ip h endpoint h role master replication-offset :0 health online",
+			"id b " + ports + " ip h endpoint h role replica replication-offset :0 health loading",
+		} {
+			if !strings.Contains(got, want) {
+				t.Errorf("no %q in %q", want, got)
+			}
+		}
+	}
+}
