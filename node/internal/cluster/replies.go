@@ -106,6 +106,9 @@ func (r Report) Shards(w *resp.Writer) {
 		members := s.members()
 		w.Array(len(members))
 		for place, n := range members {
+			if place == 0 {
+				n.Health = s.firstMemberHealth()
+			}
 			r.shardsNode(n, place == 0).write(w)
 		}
 	}
@@ -133,9 +136,6 @@ func (r Report) shardsNode(n Node, primary bool) (f fields) {
 		f.add("role", "replica")
 	}
 	f.add("replication-offset", int64(n.Offset))
-	if primary && n.Health == Loading {
-		n.Health = Online // as in Redis, where only a replica is "loading"
-	}
 	f.add("health", n.Health.String())
 	return f
 }

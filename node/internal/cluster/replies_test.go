@@ -59,6 +59,12 @@ e 10.0.0.1:5@5 master - 0 0 0 connected
 	if got := flat(r.Shards); !strings.HasPrefix(got, "*3 *4 slots *4 :0 :4 :6 :16383 nodes *3") || strings.Count(got, "role master") != 3 {
 		t.Errorf("CLUSTER SHARDS: %s", got)
 	}
+	for registered, want := range map[bool]int{false: 1, true: 0} {
+		r.View.Shards[1].PrimaryRegistered = registered
+		if got := flat(r.Shards); strings.Count(got, "health fail") != want {
+			t.Errorf("CLUSTER SHARDS, if the last primary is registered (%v): %s", registered, got)
+		}
+	}
 	for shard, want := range []bool{true, false, false, false} {
 		if got := r.View.RedirectTarget(shard) != nil; got != want {
 			t.Errorf("shard %d has a redirect target: %v", shard, got)

@@ -50,6 +50,8 @@ type Shard struct {
 	// Primary is the current primary. During a failover it is the last one, with health Failed, so that
 	// clients still find all slots. It is nil if none is known.
 	Primary *Node
+	// PrimaryRegistered is set while the node in Primary is registered, even if it has lost the role.
+	PrimaryRegistered bool
 	// Replicas are the other nodes, sorted by ID.
 	Replicas []Node
 }
@@ -121,6 +123,15 @@ func (v *View) RedirectTarget(number int) *Node {
 }
 
 func (s *Shard) available() bool { return s.Primary != nil && s.Primary.Health == Online }
+
+// firstMemberHealth is the health that CLUSTER SHARDS gives the node that is presented as the primary. go-redis fails
+// the commands for one that is not online, although a running node holds them until the shard has a primary.
+func (s *Shard) firstMemberHealth() Health {
+	if s.Primary == nil || s.PrimaryRegistered {
+		return Online
+	}
+	return s.Primary.Health
+}
 
 // members returns the shard's nodes in the order in which clients are told them. The first is presented
 // as the primary. If none is known, that is a replica: it holds requests until there is a primary.

@@ -114,10 +114,8 @@ func (r *Router) routeKeyless(req *Request, role Role) error {
 	switch {
 	case r.view == nil && (writes || strings.HasPrefix(cmd.FullName(), "cluster|")):
 		return ErrHeld
-	case r.view != nil && r.view.Unsettled && (cmd.FullName() == "cluster|slots" || cmd.FullName() == "cluster|shards"):
-		// GLIDE compares the replies of all nodes, and pauses for half a second after a tie. go-redis fails the
-		// commands for a shard whose primary is not online.
-		return ErrHeld
+	case r.view != nil && r.view.Unsettled && cmd.FullName() == "cluster|slots":
+		return ErrHeld // GLIDE compares the replies of all nodes, and pauses for half a second after a tie
 	case role == Leaving && cmd.FullName() == "script|flush": // a primary logs it, a replica need not
 		return ErrHeld
 	case writes && cmd.Keyspace && r.env.Keyspace().Ownership().Has(migration.Ready):

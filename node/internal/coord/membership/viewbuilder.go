@@ -123,6 +123,7 @@ func (b *viewBuilder) shard(number int, primary etcdfence.Primary, nodes []etcdf
 	if known {
 		b.last[number], s.Primary, s.Epoch = last, &last.node, last.epoch
 		s.Replicas = slices.DeleteFunc(s.Replicas, func(n cluster.Node) bool { return n.ID == last.node.ID })
+		s.PrimaryRegistered = len(s.Replicas) < len(nodes)
 	}
 	slices.SortFunc(s.Replicas, func(a, b cluster.Node) int { return strings.Compare(a.ID, b.ID) })
 	return s
