@@ -231,7 +231,7 @@ func (l locator) cutBeforeFlush(ctx context.Context, b *Basis, q snapshot.CutQue
 		notes = append(notes, fmt.Sprintf("the last shard was flushed at %s, and writes between the flushes are not restored. To restore each shard to just before its own flush, use --at-seq %v.",
 			moment.Format(flushes[len(flushes)-1].time), each))
 	}
-	return cut, notes, nil
+	return cut, append(notes, earlierFlushNotes(ctx, tails, flushes, b)...), nil
 }
 
 func (p Progress) searching(at snapshot.Progress) {
