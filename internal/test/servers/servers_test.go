@@ -138,6 +138,12 @@ func TestMembership(t *testing.T) {
 	}
 	wiped.AwaitServers("Redundant", "a voter ready")
 	app.write(wiped)
+
+	step("a server joins again right after its removal")
+	d.Run(0, "server", "remove", "c")
+	c.Start(d.JoinArgs()...).AwaitReady()
+	c.AwaitServers("Redundant", "c voter ready")
+	app.write(c)
 }
 
 func TestUpgradeAndRecovery(t *testing.T) {

@@ -101,7 +101,7 @@ func (o *options) startService(cmd *cobra.Command, dir home.Dir, log *slog.Logge
 	if err := service.UseEnv(); err != nil {
 		return err
 	}
-	lock, err := dir.Lock()
+	lock, err := setup.Lock(ctx, dir, o.Request, log)
 	if err == nil {
 		err = errors.Join(setup.Run(ctx, dir, o.Request, log), service.Adopt(string(dir)), lock.Close())
 	} else if state, notSetUp := dir.Load(); errors.Is(err, home.ErrRunning) && notSetUp == nil {
@@ -149,7 +149,7 @@ func (o *options) run(cmd *cobra.Command, dir home.Dir, log *slog.Logger) error 
 }
 
 func (o *options) supervise(cmd *cobra.Command, dir home.Dir, program string, env []string, log *slog.Logger) error {
-	lock, err := dir.Lock()
+	lock, err := setup.Lock(cmd.Context(), dir, o.Request, log)
 	if err != nil {
 		return err
 	}
