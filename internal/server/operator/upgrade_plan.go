@@ -261,7 +261,7 @@ func (f upgradeFacts) describe() []string {
 		}
 	}
 	if len(names) == 0 {
-		return []string{"No server needs a restart."}
+		return append([]string{"No server needs a restart."}, f.rolloutNotes()...)
 	}
 
 	for _, w := range f.weaknesses() {
@@ -271,6 +271,16 @@ func (f upgradeFacts) describe() []string {
 		fmt.Sprintf("Servers restart into %s one at a time, with planned failovers: %s.", f.target, strings.Join(names, ", ")),
 		"Their relays restart too, which closes their clients' connections.",
 	}, slices.Compact(notes)...)
+}
+
+// rolloutNotes says why the clusters do not follow the servers, as after a rollback. Only etcd's leader reports that.
+func (f upgradeFacts) rolloutNotes() []string {
+	for _, m := range f.survey.Machines {
+		if why := f.survey.Statuses[m.ID].Rollout; why != "" {
+			return []string{"Rollout: " + why + "."}
+		}
+	}
+	return nil
 }
 
 // checkUndisturbed refuses a restart that was decided before another one, whose effects nobody has waited for.

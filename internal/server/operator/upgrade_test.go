@@ -196,6 +196,16 @@ func TestUpgradeDryRun(t *testing.T) {
 	}
 }
 
+func TestUpgradeSaysWhyClustersDoNotFollow(t *testing.T) {
+	s := newFakeSite()
+	s.expect(t, false, "d b c a", "")
+	s.edit("b", func(status *roster.Status) { status.Rollout = "cluster shop was rolled back" })
+	s.expect(t, false, "d b c a", "")
+	if last := s.printed[len(s.printed)-1]; last != "Rollout: cluster shop was rolled back." {
+		t.Errorf("it printed %q", s.printed)
+	}
+}
+
 // A repeated command must not take the damage of the last restart for the state that it has found.
 func TestRepeatedUpgradeAwaitsTheSameRedundancy(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {

@@ -18,7 +18,7 @@ func nextUpgrade(clusters []wire.Resource[spec.Cluster], version string) (next *
 		case c.Deleting != nil:
 			continue
 		case outdated && (status.Upgrade.RolledBackFrom == version || status.EngineVersion == version):
-			return nil, fmt.Errorf("upgrades to %s have stopped, because cluster %s was rolled back", version, c.Spec.Name)
+			return nil, fmt.Errorf("upgrades to %s have stopped, because cluster %s was rolled back: to resume them, run `redoubt cluster update %[2]s --engine-version %[1]s`", version, c.Spec.Name)
 		case c.Spec.UpgradePolicy == spec.UpgradePinned, status.ObservedVersion == 0: // a failed creation stops no others
 			continue
 		case outdated && next == nil:

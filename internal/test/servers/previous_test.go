@@ -135,6 +135,7 @@ func upgradeAndRollBack(t *testing.T, from release) {
 	w.awaitNodes(a, old, previous)
 	contains(t, a.Run(0, "cluster", "show", "shop"), "from "+version)
 	a.AwaitOutput("server ls", "cluster shop was rolled back")
+	a.AwaitOutput("server upgrade", "run `redoubt cluster update shop --engine-version ")
 	w.verify()
 }
 
