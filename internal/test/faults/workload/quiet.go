@@ -42,10 +42,19 @@ func (w *Quiet) Run(ctx context.Context, n int, c *Client) {
 			continue
 		}
 		floor := w.floor.Load()
-		if r := c.Read("GET", QuietKey); r.Outcome == Done {
+		if r := readQuietKey(c, n == 0); r.Outcome == Done {
 			w.judge(r, floor)
 		}
 	}
+}
+
+// readQuietKey uses a script only if it may. A script waits while commits are stalled, as they are on a deposed
+// primary, so a client that sends one would never see a stale reply.
+func readQuietKey(c *Client, mayUseScript bool) Result {
+	if mayUseScript {
+		return c.Read("GET", QuietKey)
+	}
+	return c.send(false, QuietKey, Cmd("GET", QuietKey))
 }
 
 // judge compares what was read with what somebody had read before it was asked
