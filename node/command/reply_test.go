@@ -61,6 +61,9 @@ func (d *driver) sameReply(name string, args [][]byte, want, got []byte) error {
 	if isNewer(args) && w.Type == '-' && strings.Contains(w.Text, "number of arguments") {
 		return nil
 	}
+	if asksForKeyOfLonePFMerge(args) && w.Type == '-' && g.Type == '*' && len(g.Elems) == 1 {
+		return nil
+	}
 	if w.Type != g.Type {
 		return fmt.Errorf("another type")
 	}
@@ -128,6 +131,12 @@ func isNewer(args [][]byte) bool {
 		args = args[2:]
 	}
 	return len(args) > 3 && (command.EqualFold(args[0], "zrank") || command.EqualFold(args[0], "zrevrank"))
+}
+
+// asksForKeyOfLonePFMerge reports whether a request asks for the keys of PFMERGE without sources. Redis 8.8 names the
+// destination, as we do, but 7.4 and earlier find none.
+func asksForKeyOfLonePFMerge(args [][]byte) bool {
+	return len(args) == 4 && command.EqualFold(args[0], "command") && command.EqualFold(args[2], "pfmerge")
 }
 
 // nearDistances compares replies in which numbers with a fraction are distances.
