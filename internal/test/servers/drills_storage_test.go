@@ -67,7 +67,7 @@ func TestDrillBucketUnreachable(t *testing.T) {
 	contains(t, err.Error(), "LOGFULL")
 
 	d := runbooks.Await(t, r.a.Command, condition.BucketUnreachable)
-	contains(t, d.Run("redoubt status"), "access key ID")
+	contains(t, d.Run("redoubt status"), "InvalidAccessKeyId")
 	d.Run("redoubt server set", "FILE", tempFile(t, strings.Join(r.s3.Env(), "\n")))
 	d.Finish()
 	r.healthy()
