@@ -56,14 +56,16 @@ func newKeptWrites(n *Node) *kept.Writes {
 			defer e.Unlock()
 			engine.ReleaseKept(e)
 		},
+		ReplicaReady: func() bool {
+			return slices.ContainsFunc(n.localityOfPeers(), func(p locality.Node) bool { return p.Replica && !p.Unfit })
+		},
 		MayReload: func(ctx context.Context) bool { return mayReload(ctx, n) },
 	})
 }
 
 // mayReload implements kept.Env.MayReload.
 func mayReload(ctx context.Context, n *Node) bool {
-	ready := func(p locality.Node) bool { return p.Replica && !p.Unfit }
-	if !slices.ContainsFunc(n.localityOfPeers(), ready) || n.segments.Unavailable() {
+	if n.segments.Unavailable() {
 		return false
 	}
 

@@ -6,6 +6,8 @@ import (
 	"testing"
 	"time"
 
+	clientv3 "go.etcd.io/etcd/client/v3"
+
 	"github.com/redoubtdb/redoubt/internal/test/bubble"
 	"github.com/redoubtdb/redoubt/internal/test/sim/fabric"
 	"github.com/redoubtdb/redoubt/internal/test/sim/memetcd"
@@ -77,6 +79,29 @@ func TestAbandonedWriteIsDiscardedIfItsReplyHasData(t *testing.T) {
 			})
 		})
 	}
+}
+
+// When a hung etcd continues, it expires the registrations, and the replica may be the last to register again.
+func TestAbandonedPopIsDiscardedIfTheReplicaRegistersLate(t *testing.T) {
+	inScene(t, func(s *scene) error {
+		replica := s.addReplica()
+		s.must("RPUSH", "list", "1")
+		registration, err := s.Admin.Etcd.Get(s.ctx, "/redoubt/"+Cluster+"/nodes/"+replica.ID)
+		s.ok(err)
+		s.abandon("LPOP list")
+
+		heal := s.Fabric.Add(fabric.Rule{From: replica.ID, To: memetcd.Host, Effect: fabric.Hold})
+		defer time.AfterFunc(4*time.Second, heal).Stop()
+		s.Etcd.Start()
+		_, err = s.Admin.Etcd.Revoke(s.ctx, clientv3.LeaseID(registration.Kvs[0].Lease))
+		s.ok(err)
+
+		s.awaitNextTerm()
+		if got, err := s.primary.Do(s.ctx, "LLEN", "list"); got != int64(1) {
+			return fmt.Errorf("LLEN on %s: %v, %v", s.primary.ID, got, err)
+		}
+		return s.AwaitHealthy(s.ctx)
+	})
 }
 
 // Giving way would leave the shard without a primary, or the deposed one without data.

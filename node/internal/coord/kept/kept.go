@@ -46,6 +46,10 @@ const GiveWayFor = 500 * time.Millisecond
 // replica of an older version grants in any case.
 const maxGiveWays = 16
 
+// unregisteredGiveWays ends the wait for a replica that was ready before the outage, and no longer seems so. When a hung
+// etcd continues, it expires all registrations at once, and a replica can register again seconds after this node.
+const unregisteredGiveWays = 8
+
 // Env is the node's memory and surroundings.
 type Env struct {
 	Logger *slog.Logger
@@ -56,7 +60,9 @@ type Env struct {
 	Confirm func(at wal.Position, timeMs int64, largest int)
 	// Release is called when memory equals the log.
 	Release func()
-	// MayReload reports whether a replica is ready to take over, and the node can read the bucket.
+	// ReplicaReady reports whether the registrations show a replica that can take over. It does no I/O.
+	ReplicaReady func() bool
+	// MayReload reports whether the node can read the bucket.
 	MayReload func(context.Context) bool
 }
 
@@ -67,8 +73,9 @@ type Writes struct {
 	sealed  etcdfence.Sealed // of the term that executed them
 	largest int
 
-	gaveWay   int // times since Keep
-	givingWay atomic.Bool
+	hadReplica bool // at the time of Keep
+	gaveWay    int  // times since Keep
+	givingWay  atomic.Bool
 }
 
 // New returns Writes that hold nothing.
@@ -91,6 +98,7 @@ func boundToTerm(payload []byte) bool {
 // Keep takes Eligible entries, whose effects are in memory.
 func (w *Writes) Keep(entries *wal.Unfinished, sealed etcdfence.Sealed) {
 	w.entries, w.sealed, w.largest = entries, sealed, 0
+	w.hadReplica = w.env.ReplicaReady()
 	w.gaveWay = 0
 	w.givingWay.Store(false)
 	for _, p := range entries.Payloads() {
@@ -117,7 +125,7 @@ func (w *Writes) Stored(spill bool) (bytes int64) {
 
 // GiveWay reports whether the node, which could campaign now, should stand back for GiveWayFor instead.
 func (w *Writes) GiveWay(ctx context.Context) bool {
-	giveWay := w.Held() && w.entries.Overdue(time.Now()) && w.gaveWay < maxGiveWays && w.env.MayReload(ctx)
+	giveWay := w.Held() && w.entries.Overdue(time.Now()) && w.expectsReplica() && w.env.MayReload(ctx)
 	w.givingWay.Store(giveWay)
 	if !giveWay {
 		return false
@@ -128,6 +136,14 @@ func (w *Writes) GiveWay(ctx context.Context) bool {
 		w.env.Logger.Warn("leaving the shard to a replica, because the kept writes include pops whose clients may have left")
 	}
 	return true
+}
+
+// expectsReplica reports whether it is still worth waiting for a replica to take over.
+func (w *Writes) expectsReplica() bool {
+	if w.env.ReplicaReady() {
+		return w.gaveWay < maxGiveWays
+	}
+	return w.hadReplica && w.gaveWay < unregisteredGiveWays
 }
 
 // GivingWay is the last result of GiveWay since Keep. Any goroutine may call it.

@@ -48,7 +48,7 @@ func TestUnitsThatBelongToTheirTermAreNotKept(t *testing.T) {
 }
 
 func TestWritesDoNotOutliveTheirLog(t *testing.T) {
-	w := New(Env{Logger: slog.New(slog.DiscardHandler)})
+	w := New(Env{Logger: slog.New(slog.DiscardHandler), ReplicaReady: func() bool { return false }})
 	w.Keep(unfinished(t, wal.ByClient, "SET k v"), etcdfence.Sealed{})
 	for name, c := range map[string]struct {
 		sealed etcdfence.Sealed
@@ -64,21 +64,35 @@ func TestWritesDoNotOutliveTheirLog(t *testing.T) {
 	}
 }
 
-// A replica may seem ready and never take over.
+// A replica may seem ready, or have been ready, and never take over.
 func TestGivingWayEnds(t *testing.T) {
-	w := New(Env{Logger: slog.New(slog.DiscardHandler), MayReload: func(context.Context) bool { return true }})
-	for range 2 {
+	var ready bool
+	w := New(Env{
+		Logger:       slog.New(slog.DiscardHandler),
+		ReplicaReady: func() bool { return ready },
+		MayReload:    func(context.Context) bool { return true },
+	})
+	for _, c := range []struct {
+		readyBefore, readyAfter bool
+		times                   int
+	}{
+		{true, true, maxGiveWays},
+		{true, false, unregisteredGiveWays},
+		{false, false, 0},
+		{false, true, maxGiveWays},
+	} {
 		a := wal.NewAppender(fullHead{}, 1, wal.Position{}, wal.AppenderConfig{})
 		pop := &wal.Unit{Deadline: time.Now()}
 		pop.Add(0, []byte("LPOP"), []byte("jobs"))
 		if _, err := a.Add(pop); err != nil {
 			t.Fatal(err)
 		}
+		ready = c.readyBefore
 		w.Keep(a.Suspend(), etcdfence.Sealed{})
-
-		for i := range maxGiveWays + 1 {
-			if got, want := w.GiveWay(t.Context()), i < maxGiveWays; got != want || w.GivingWay() != want {
-				t.Fatalf("decision %d: %v, published as %v", i, got, w.GivingWay())
+		ready = c.readyAfter
+		for i := range c.times + 1 {
+			if got, want := w.GiveWay(t.Context()), i < c.times; got != want || w.GivingWay() != want {
+				t.Fatalf("%+v, decision %d: %v, published as %v", c, i, got, w.GivingWay())
 			}
 		}
 	}
