@@ -106,7 +106,11 @@ func (tf *terraform) dataSourcesAgree() {
 			if name == "status" && value == "snapshotting" { // in the cluster's window
 				value = "available"
 			}
-			if want, ok := r.Values[name]; ok && name != "authentication_mode" && !reflect.DeepEqual(value, want) {
+			want, ok := r.Values[name]
+			if name == "network_type" || name == "ip_discovery" { // the resource has only what was configured
+				want = "ipv4"
+			}
+			if ok && name != "authentication_mode" && !reflect.DeepEqual(value, want) {
 				tf.t.Errorf("%s: %s is %v, the resource's is %v", address, name, value, want)
 			}
 		}
@@ -158,6 +162,7 @@ func runsEveryResource(t *testing.T, platform *terraform, adminToken string) {
 		but         []string
 	}{
 		{"redoubt_etcd_cluster.second", "second", nil},
+		{"redoubt_issuer.main", "orders", nil},
 		{"redoubt_user.guest", "guest", nil},
 		{"redoubt_acl.main", "orders", nil},
 		{"redoubt_parameter_group.main", "orders", nil},
@@ -213,6 +218,7 @@ func runsEveryResource(t *testing.T, platform *terraform, adminToken string) {
 		func() error { _, err := tf.api.ParameterGroups.Get(t.Context(), "orders"); return err },
 		func() error { _, err := tf.api.Users.Get(t.Context(), "orders-app"); return err },
 		func() error { _, err := tf.api.Users.Get(t.Context(), "guest"); return err },
+		func() error { _, err := tf.api.Issuers.Get(t.Context(), "orders"); return err },
 	} {
 		var missing *client.NotFoundError
 		if err := gone(); !errors.As(err, &missing) {

@@ -149,3 +149,11 @@ resource "redoubt_etcd_cluster" "second" {
   name      = "second"
   endpoints = [var.second_etcd]
 }
+
+resource "redoubt_issuer" "main" {
+  provider = redoubt.admin
+  name     = "orders"
+  url      = "https://issuer.invalid"
+  keys     = jsonencode({ keys = [{ kty = "EC", crv = "P-256", kid = "1", x = "5EEr3-Kl4ZgGjqHZblRDFtSEzN0pqKIjiU2ICsR_8CU", y = "OvrxU9SdQEzArjpDtiPPVMlpNWwnJNlzX04eyH6ZNBs" }] })
+  tags     = { team = "orders" }
+}
