@@ -58,6 +58,8 @@ resource "redoubt_cluster" "plain" {
   tls_enabled            = false
   snapshot_arns          = each.key == "file" ? ["arn:aws:s3:::%s/dump.rdb"] : null
   skip_unsupported       = true
+  # The hosts have ports for only three endpoints, and main needs one to outlast its failover.
+  depends_on = [redoubt_cluster.main]
 }`
 
 const importBlock = `
