@@ -167,9 +167,9 @@ func TestGeneratedConfigurationAsksForWishesOnly(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	w.write("generated.tf", strings.ReplaceAll(generated, `passwords_wo_version = null
-    type                 = "password"`, `passwords_wo_version = 1
-    type                 = "password"`))
+	const app = `resource "redoubt_user" "app" {`
+	before, after, _ = strings.Cut(generated, app)
+	w.write("generated.tf", before+app+strings.Replace(after, "passwords_wo_version = null", "passwords_wo_version = 1", 1))
 	if out := w.apply(); !strings.Contains(out, "0 added, 1 changed, 0 destroyed") || strings.Contains(out, "password_count") {
 		t.Errorf("a version for the user:\n%s", out)
 	}
