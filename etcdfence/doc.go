@@ -116,6 +116,10 @@
 // That requires room for all of it, in the head and below etcd's quota, before the first
 // piece is sent. Otherwise the append waits for object storage.
 //
+// After an upload has failed or stalled, further large entries go into pieces at once, until
+// an upload succeeds: that of the segment with the abandoned entry, or that of an entry for
+// which pieces are not possible. So a store that hangs delays the log once, not once for each entry.
+//
 // Each piece is put with the comparisons of its entry's append. So a delayed request either
 // rewrites the same bytes or fails: the entry exists, was trimmed, or the leader has changed.
 // Each piece and the log key also compare that the preceding piece exists, in case etcd was

@@ -39,12 +39,13 @@ type Term struct {
 	close    context.CancelFunc // of closing
 	wg       sync.WaitGroup
 
-	appendMu sync.Mutex   // one Append at a time
-	stageMu  sync.Mutex   // one entry is staged at a time; guards staged
-	staged   *stagedEntry // the latest entry that was put in flight
-	trimMu   sync.Mutex   // one trim at a time
-	endMu    sync.Mutex   // one end at a time; guards signed
-	signed   bool
+	appendMu  sync.Mutex   // one Append at a time
+	stageMu   sync.Mutex   // one entry is staged at a time; guards staged and abandoned
+	staged    *stagedEntry // the latest entry that was put in flight
+	abandoned uint64       // seq of the latest entry that went into pieces after an upload; 0: a later upload has succeeded
+	trimMu    sync.Mutex   // one trim at a time
+	endMu     sync.Mutex   // one end at a time; guards signed
+	signed    bool
 
 	headStart atomic.Bool
 

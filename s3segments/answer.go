@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
+	"slices"
 	"strings"
 
 	"github.com/aws/smithy-go"
@@ -59,6 +60,19 @@ func response(err error) *http.Response {
 func hasStatus(err error, status int) bool {
 	r := response(err)
 	return r != nil && r.StatusCode == status
+}
+
+// rejections are the statuses of a request that was not carried out, and would not be if it were repeated. They mean
+// that from a proxy too. 404, 409 and 412 are not among them, because they may say that the object exists by now.
+var rejections = []int{
+	http.StatusBadRequest, http.StatusUnauthorized, http.StatusForbidden, http.StatusMethodNotAllowed, http.StatusLengthRequired,
+	http.StatusRequestEntityTooLarge, http.StatusUnsupportedMediaType, http.StatusUnprocessableEntity, http.StatusNotImplemented,
+}
+
+// rejected reports whether a request has certainly had no effect.
+func rejected(err error) bool {
+	r := response(err)
+	return r != nil && slices.Contains(rejections, r.StatusCode)
 }
 
 // isBare404 reports the answer to a HEAD that does not say what is not there.

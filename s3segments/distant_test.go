@@ -38,6 +38,8 @@ type distant struct {
 
 	// intercept may answer a request in place of the bucket. Nil: it does not.
 	intercept func(r *http.Request) error
+	// respond may do so with a response. Nil, or a nil result: it does not.
+	respond func(r *http.Request) *http.Response
 
 	mu      sync.Mutex
 	entries []*wal.Entry
@@ -77,6 +79,11 @@ func (d *distant) RoundTrip(r *http.Request) (*http.Response, error) {
 	if d.intercept != nil {
 		if err := d.intercept(r); err != nil {
 			return nil, err
+		}
+	}
+	if d.respond != nil {
+		if resp := d.respond(r); resp != nil {
+			return resp, nil
 		}
 	}
 	took := 25*time.Millisecond + time.Duration(r.ContentLength)*time.Second/time.Duration(d.rate)
@@ -247,7 +254,6 @@ func TestSegmentsShrinkAfterAFailure(t *testing.T) {
 // A term ends while the bucket hangs in the upload of a grown segment. That delays no failover, and the next term
 // continues the log.
 func TestTermEndsDuringAnUploadInParts(t *testing.T) {
-	completes := func(r *http.Request) bool { return r.Method == http.MethodPost && r.URL.Query().Has("uploadId") }
 	for name, c := range map[string]struct {
 		hangsAt func(*http.Request) bool
 		arrives bool // only the response is lost

@@ -117,6 +117,13 @@
 // the owner checks over more bytes, and above 16 MiB the parts of a segment go up in parallel, except on Google. The
 // object appears whole or not at all. Concurrent uploads of several segments would instead show readers a hole.
 //
+// A store, its policy or a proxy may refuse what only a grown segment needs: a large request, or a step of an upload
+// in parts. If the upload fails and the object certainly does not exist, the segment is built again at the ordinary
+// size. That is certain if every request that creates the object was rejected, in all tries and in both concurrent
+// uploads. Otherwise the segment is kept, because two objects of one epoch must not claim the same entries, and
+// its tries alternate between parts and one request. After a rejection, segments neither grow nor go up in parts
+// for an hour, unless such a plain upload fails too.
+//
 // # Owners
 //
 // etcd fences the primaries of one cluster, and knows nothing of a cluster with the same name in another

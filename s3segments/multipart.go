@@ -102,12 +102,13 @@ func (u *upload) eachPart(ctx context.Context, send func(ctx context.Context, i 
 	return g.Wait()
 }
 
-// complete sends the request that creates the object, with size bytes of it.
+// complete sends the request that creates the object, with size bytes of it. No earlier step can create it.
 func (u *upload) complete(ctx context.Context, size int64, send attemptFunc) error {
 	s := u.store
 	return s.do(ctx, "CompleteMultipartUpload", u.name, size, func(ctx context.Context, a *attempt) error {
 		a.allow(s.timeout + min(transferTime(u.size), completeTime))
 		err := send(ctx, a)
+		u.options.noteCreation(err)
 		if u.unsure && (errors.Is(err, ErrExists) || errors.Is(err, errNoUpload)) {
 			if oerr := s.ours(ctx, a, u.name, u.file, u.size); !errors.Is(oerr, ErrExists) {
 				return oerr

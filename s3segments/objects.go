@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"sync/atomic"
 	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
@@ -65,6 +66,22 @@ type PutOptions struct {
 	// abortInBackground returns without waiting for the clean-up of an unfinished upload in parts. A store that
 	// hangs would otherwise delay a failover, or the result of a second upload.
 	abortInBackground bool
+	// oneRequest does without parts, whatever the size.
+	oneRequest bool
+	// mayBeStored is set by each request that may have created the object, or may still do so. Nil: not needed.
+	mayBeStored *atomic.Bool
+}
+
+// inParts reports whether an object of some size goes up in several requests.
+func (o PutOptions) inParts(size int64) bool {
+	return size > multipartFrom && o.LockUntil.IsZero() && !o.NoReadBack && !o.oneRequest
+}
+
+// noteCreation is told the result of each request that creates the object.
+func (o PutOptions) noteCreation(err error) {
+	if o.mayBeStored != nil && !rejected(err) {
+		o.mayBeStored.Store(true)
+	}
 }
 
 // Put stores body under key, durably once it returns nil. Bodies larger than
@@ -77,7 +94,7 @@ func (s *Store) Put(ctx context.Context, key string, body []byte, o PutOptions) 
 // PutFile is Put with size bytes of f, an *os.File say, which is read several
 // times and in several places at once.
 func (s *Store) PutFile(ctx context.Context, key string, f io.ReaderAt, size int64, o PutOptions) error {
-	if size > multipartFrom && o.LockUntil.IsZero() && !o.NoReadBack {
+	if o.inParts(size) {
 		return s.putParts(ctx, key, f, size, o)
 	}
 	body, err := newPayload(s.backend.newHash(), f, 0, size)
@@ -87,6 +104,7 @@ func (s *Store) PutFile(ctx context.Context, key string, f io.ReaderAt, size int
 	unsure := false // an attempt whose outcome is not known may have stored it
 	return s.do(ctx, "PutObject", key, size, func(ctx context.Context, a *attempt) error {
 		err := s.backend.put(ctx, s.prefix+key, body, o)
+		o.noteCreation(err)
 		if unsure && errors.Is(err, ErrExists) && !o.NoReadBack {
 			return s.ours(ctx, a, key, f, size)
 		}

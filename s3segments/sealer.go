@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/redoubtdb/redoubt/internal/base/backoff"
@@ -91,6 +92,8 @@ type Sealer struct {
 	placed bool           // the term's first segment is known not to be late, or noted
 	hedger hedger
 	owners *OwnerCheck
+	// plainUntil is until when segments neither grow nor go up in parts, see failedUpload.fallback.
+	plainUntil time.Time
 
 	mu        sync.Mutex
 	backlog   backlog
@@ -117,6 +120,10 @@ type sealedSegment struct {
 	stored   int64  // bytes its entries take in the head
 	uploaded bool   // acknowledged by S3
 	began    time.Time
+
+	grown       bool        // it has more entries than one of the ordinary size
+	inParts     bool        // in the latest try
+	mayBeStored atomic.Bool // see PutOptions
 }
 
 // NewSealer makes a Sealer; Run starts it.
@@ -237,8 +244,8 @@ func (s *Sealer) run(ctx context.Context) error {
 }
 
 // sealOne brings one segment from the head to S3 and trims the head. A step
-// that failed before is where it goes on: a segment is not built again, nor
-// uploaded again once S3 has acknowledged it.
+// that failed before is where it goes on: a segment is built again only if
+// fallBack drops it, and is not uploaded again once S3 has acknowledged it.
 func (s *Sealer) sealOne(ctx context.Context, to uint64, now time.Time) error {
 	if s.ready == nil {
 		s.ready, s.ahead = s.ahead, nil
@@ -272,6 +279,9 @@ func (s *Sealer) resize(seg *sealedSegment, took time.Duration) {
 	defer s.mu.Unlock()
 	if s.failed != nil {
 		return // the time may not include the upload
+	}
+	if s.plain() {
+		return // the failure has reset the size
 	}
 	s.nextSize = s.limits.sizeAfter(max(seg.stored, seg.size), took)
 }
@@ -308,9 +318,8 @@ func (s *Sealer) store(ctx context.Context, seg *sealedSegment) error {
 			return err
 		}
 		if err := s.upload(ctx, seg); err != nil {
-			var damaged *DamagedError
-			if errors.Is(err, ErrExists) || errors.As(err, &damaged) {
-				s.ready = nil // the log may have moved on to where the name is another
+			if ctx.Err() == nil {
+				s.fallBack(seg, err)
 			}
 			return err
 		}
@@ -333,6 +342,29 @@ func (s *Sealer) store(ctx context.Context, seg *sealedSegment) error {
 	// Invariant 8: only now, with the segment durable, may its entries leave etcd.
 	return s.trim(ctx, seg)
 }
+
+// fallBack prepares the next try after the upload of seg has failed.
+func (s *Sealer) fallBack(seg *sealedSegment, err error) {
+	_, damaged := errors.AsType[*DamagedError](err)
+	if damaged || errors.Is(err, ErrExists) {
+		s.ready = nil // the log may have moved on to where the name is another
+		return
+	}
+
+	failed := failedUpload{grown: seg.grown, inParts: seg.inParts, rejected: rejected(err), mayBeStored: seg.mayBeStored.Load()}
+	rebuild, plainFor := failed.fallback()
+	s.plainUntil = time.Now().Add(plainFor)
+	if rebuild {
+		s.ready = nil
+	}
+	if plainFor > 0 {
+		s.log.Warn("cannot upload a large segment, falling back to ordinary segments in one request each",
+			"segment", seg.key, "bytes", seg.size, "for", plainFor, "err", err)
+	}
+}
+
+// plain reports whether segments must neither grow nor go up in parts.
+func (s *Sealer) plain() bool { return time.Now().Before(s.plainUntil) }
 
 // stillOwner makes sure that the shard's folder is not another etcd's by now.
 func (s *Sealer) stillOwner(ctx context.Context) error {
@@ -377,6 +409,7 @@ func (s *Sealer) build(ctx context.Context, base wal.Position, before int64, to 
 		filter = s.filter()
 	}
 	err := scan(ctx, s.head, afterFailure, base.Seq+1, to, func(e *wal.Entry, encoded []byte, stored int) error {
+		seg.grown = max(seg.stored, w.Size()) >= s.limits.size
 		if err := w.add(e, encoded); err != nil {
 			return err
 		}
@@ -406,6 +439,7 @@ func (s *Sealer) build(ctx context.Context, base wal.Position, before int64, to 
 
 // upload makes the segment durable in S3.
 func (s *Sealer) upload(ctx context.Context, seg *sealedSegment) error {
+	seg.inParts = seg.size > multipartFrom && !s.plain()
 	if max(seg.stored, seg.size) < s.limits.size {
 		// Writes did not fill it, so none waits for it.
 		return s.put(ctx, seg)
@@ -417,9 +451,13 @@ func (s *Sealer) upload(ctx context.Context, seg *sealedSegment) error {
 func (s *Sealer) put(ctx context.Context, seg *sealedSegment) error {
 	body := &revocableReader{b: seg.body}
 	defer body.revoke()
-	options := PutOptions{IfNoneMatch: true, Metadata: seg.stamps.addTo(seg.header.metadata(seg.body)), abortInBackground: true}
+	options := PutOptions{
+		IfNoneMatch: true, Metadata: seg.stamps.addTo(seg.header.metadata(seg.body)),
+		abortInBackground: true, oneRequest: !seg.inParts, mayBeStored: &seg.mayBeStored,
+	}
 	err := s.shard.store.PutFile(ctx, seg.key, body, seg.size, options)
 	if errors.Is(err, ErrExists) {
+		seg.mayBeStored.Store(true) // a service may say so before the completion
 		return s.adopt(ctx, seg)
 	}
 	return err

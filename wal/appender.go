@@ -39,9 +39,6 @@ type AppenderConfig struct {
 	// single larger unit gets an entry of its own. Default 512 KiB: with much to
 	// write, that is twice the rate of 128 KiB, and little less than that of 1 MiB.
 	MaxBatch int
-	// MaxQueue is how many payload bytes may wait before WaitRoom blocks.
-	// Default 64 MiB.
-	MaxQueue int64
 	// InFlight is how many entries may be in flight at once, if the Writer is a Pipeline. Default: a
 	// number that follows the measured latency.
 	InFlight int
@@ -98,7 +95,7 @@ func (b *batch) join() {
 	b.release()
 }
 
-// shrink gives up a buffer of which more than a quarter is unused: MaxQueue counts only the bytes in use.
+// shrink gives up a buffer of which more than a quarter is unused: QueuedBytes counts only the bytes in use.
 func (b *batch) shrink() {
 	if p := b.payload; len(p) < cap(p)-cap(p)/4 {
 		b.payload = append([]byte(nil), p...)
@@ -142,8 +139,7 @@ type Appender struct {
 	open     *batch   // takes the next unit; its seq follows the last of full
 	wanted   int      // units in open that gather waits for, and before which it is not woken; 0: it does not
 	err      error
-	closed   bool          // by Close or Suspend; err is set
-	room     chan struct{} // closed when queued falls below MaxQueue; nil: nobody waits
+	closed   bool // by Close or Suspend; err is set
 	waiters  []waiter
 }
 
@@ -163,9 +159,6 @@ func NewAppender(w Writer, epoch int64, tail Position, cfg AppenderConfig) *Appe
 func newAppender(w Writer, epoch int64, tail Position, cfg AppenderConfig) (_ *Appender, start func()) {
 	if cfg.MaxBatch <= 0 {
 		cfg.MaxBatch = 512 << 10
-	}
-	if cfg.MaxQueue <= 0 {
-		cfg.MaxQueue = 64 << 20
 	}
 	if cfg.Now == nil {
 		cfg.Now = time.Now
@@ -195,7 +188,7 @@ func newAppender(w Writer, epoch int64, tail Position, cfg AppenderConfig) (_ *A
 }
 
 // Add queues a unit and returns the seq of the entry it will be in. The unit's
-// bytes are copied. Add never blocks: callers bound the queue with WaitRoom
+// bytes are copied. Add never blocks: callers bound the queue by QueuedBytes
 // before they execute. After Close or Suspend, Add returns why the Appender has ended.
 //
 // A failed Appender still takes units, for Suspend to return. The caller cannot know of the failure before it
@@ -295,32 +288,6 @@ func (a *Appender) closeBatch() {
 	a.open.closed = a.cfg.Now().UnixMilli()
 	a.full = append(a.full, a.open)
 	a.open = &batch{seq: a.open.seq + 1, payload: bufpool.Get(len(a.open.payload))}
-}
-
-// WaitRoom blocks while more than MaxQueue bytes wait to be committed.
-func (a *Appender) WaitRoom(ctx context.Context) error {
-	for a.queued.Load() > a.cfg.MaxQueue {
-		a.mu.Lock()
-		if a.room == nil {
-			a.room = make(chan struct{})
-		}
-		room := a.room
-		// Looked at again under the lock: the commit that made room may have
-		// passed before anyone could be told.
-		if a.queued.Load() <= a.cfg.MaxQueue {
-			a.mu.Unlock()
-			return nil
-		}
-		a.mu.Unlock()
-		select {
-		case <-room:
-		case <-ctx.Done():
-			return ctx.Err()
-		case <-a.done:
-			return a.Err()
-		}
-	}
-	return nil
 }
 
 // QueuedBytes is how many payload bytes were added and are not committed.

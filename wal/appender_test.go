@@ -160,35 +160,6 @@ func TestFullHeadIsRetriedWithTheSameEntry(t *testing.T) {
 	}
 }
 
-func TestBackPressure(t *testing.T) {
-	w := newGatedWriter()
-	a := NewAppender(w, 1, Position{}, AppenderConfig{MaxQueue: 10})
-	defer a.Close()
-	if err := a.WaitRoom(t.Context()); err != nil {
-		t.Fatal(err)
-	}
-	add(t, a, "SET", "a", "0123456789")
-	<-w.began
-	canceled, cancel := context.WithCancel(t.Context())
-	cancel()
-	if err := a.WaitRoom(canceled); !errors.Is(err, context.Canceled) {
-		t.Fatalf("a full queue let a writer in: %v", err)
-	}
-	room := make(chan error)
-	go func() { room <- a.WaitRoom(t.Context()) }()
-	w.answer <- nil
-	if err := <-room; err != nil {
-		t.Fatal(err)
-	}
-	add(t, a, "SET", "a", "0123456789")
-	<-w.began
-	go func() { room <- a.WaitRoom(t.Context()) }()
-	w.answer <- ErrFenced
-	if err := <-room; !errors.Is(err, ErrFenced) {
-		t.Fatalf("waiting for room of a fenced appender: %v", err)
-	}
-}
-
 // memoryWriter commits at once and keeps the chain honest.
 type memoryWriter struct {
 	mu  sync.Mutex

@@ -230,11 +230,7 @@ func (a *Appender) commitOldest() (Position, AppendStats) {
 	a.tail, a.tailTime = f.at, f.time
 	a.committed.Store(f.at.Seq)
 	a.stored.Add(-f.stored)
-	left := a.queued.Add(-int64(f.size))
-	if a.room != nil && left <= a.cfg.MaxQueue {
-		close(a.room)
-		a.room = nil
-	}
+	a.queued.Add(-int64(f.size))
 	keep := a.waiters[:0]
 	for _, w := range a.waiters {
 		if w.seq <= f.at.Seq {
