@@ -53,6 +53,7 @@ type Plan struct {
 type PlanSnapshot struct {
 	Name      string    `json:"name"`
 	CreatedAt time.Time `json:"created_at"` // tells it from a later one of the same name
+	Source    string    `json:"source,omitempty"`
 	Files     []File    `json:"files"`
 	Why       string    `json:"why"`
 }
@@ -92,6 +93,21 @@ func (p *Plan) Objects() int {
 		n += 1 + len(s.Files)
 	}
 	return n
+}
+
+// SpareNamed leaves only automatic snapshots in Remove, and returns the names of the others. Those need no log, so
+// the rest of the plan holds.
+func (p *Plan) SpareNamed() (spared []string) {
+	automatic := p.Remove[:0:0]
+	for _, s := range p.Remove {
+		if s.Source == Automated {
+			automatic = append(automatic, s)
+		} else {
+			spared = append(spared, s.Name)
+		}
+	}
+	p.Remove = automatic
+	return spared
 }
 
 // inventory is all that a clean-up is decided on.
@@ -253,7 +269,7 @@ func (p *Plan) sortSnapshots(inv inventory, keep int) []*Manifest {
 }
 
 func planned(m *Manifest, why string) PlanSnapshot {
-	s := PlanSnapshot{Name: m.Name, CreatedAt: m.CreatedAt, Why: why}
+	s := PlanSnapshot{Name: m.Name, CreatedAt: m.CreatedAt, Source: m.Source, Why: why}
 	for i := range m.Shards {
 		s.Files = append(s.Files, m.Shards[i].RDB)
 	}

@@ -36,6 +36,21 @@ func object(key string, hours int) s3segments.ObjectInfo {
 	return s3segments.ObjectInfo{Key: key, Size: 7, LastModified: gcNow.Add(-time.Duration(hours) * time.Hour)}
 }
 
+func TestSpareNamed(t *testing.T) {
+	t.Parallel()
+	automatic := snap("automatic", 25, 2)
+	automatic.Manifest.Source = Automated
+	inv := inventory{now: gcNow, snapshots: []checked{snap("newest", 35, 1), automatic, snap("before-deploy", 15, 3)}}
+	p, err := decide(inv, 1, time.Hour)
+	if err != nil {
+		t.Fatal(err)
+	}
+	spared := p.SpareNamed()
+	if !slices.Equal(spared, []string{"before-deploy"}) || len(p.Remove) != 1 || p.Remove[0].Name != "automatic" {
+		t.Errorf("spares %q and removes %+v", spared, p.Remove)
+	}
+}
+
 func TestDecide(t *testing.T) {
 	t.Parallel()
 	type segs = []s3segments.SegmentInfo

@@ -52,7 +52,9 @@ type ImportOptions struct {
 	SkipUnsupported bool
 	// SkipUnsupportedIndexes is SkipUnsupported for search indexes only. It leaves out no key.
 	SkipUnsupportedIndexes bool
-	// SkipOption is what that error calls SkipUnsupported; "" is "--skip-unsupported".
+	// AllowIncomplete accepts Files that are only some of a cluster's. Without it, that is ErrIncompleteSet.
+	AllowIncomplete bool
+	// SkipOption is what an *rdb.UnsupportedError calls SkipUnsupported; "" is "--skip-unsupported".
 	SkipOption string
 	// TempDir is where the data is written before it is uploaded; "" is the system's.
 	TempDir string
@@ -79,6 +81,8 @@ type Imported struct {
 	// snapshot is aof.Info.Snapshot of the last file. mixed is set once the files are not all of one snapshot.
 	snapshot string
 	mixed    bool
+	// coverage is nil unless the keys must show that no file is missing.
+	coverage *coverage
 }
 
 // Sealed is the pointer to initialise the shard with (etcdfence.Shard.Initialize):
@@ -107,7 +111,7 @@ func (i *Imported) Level() int { return level.OfEngine(i.Manifest.Engine) }
 // take the snapshot's place: were it damaged, nodes would miss entry 1 and stop, and
 // not begin with an empty log. Make further snapshots as usual.
 //
-// Errors: ErrBadName, ErrNameTaken, ErrNotRestorable, ErrDataLeft, etcdfence.ErrSharded, and those of
+// Errors: ErrBadName, ErrNameTaken, ErrNotRestorable, ErrDataLeft, ErrIncompleteSet, etcdfence.ErrSharded, and those of
 // aof.Find, aof.Load and rdb.Load, with the file's name; of an Origin, those of Create and Show.
 func (r *Repo) Import(ctx context.Context, o ImportOptions) (*Imported, error) {
 	created := r.now().UTC()
@@ -159,6 +163,9 @@ func (r *Repo) importFiles(ctx context.Context, o ImportOptions, in *Imported) (
 	}
 	if err := s.finish(); err != nil {
 		return o.advise(err)
+	}
+	if err := in.coverage.check(); err != nil {
+		return err
 	}
 	for n, target := range targets {
 		if err := r.storeImported(ctx, s.shard(n), target, dir, in, p); err != nil {
@@ -278,6 +285,15 @@ func (r *Repo) importInputs(ctx context.Context, o ImportOptions, dir string, in
 	if err != nil {
 		return nil, err
 	}
+	if !o.AllowIncomplete {
+		listed, err := checkSources(sources)
+		if err != nil {
+			return nil, err
+		}
+		if !listed {
+			in.coverage = new(coverage)
+		}
+	}
 	inputs := make([]input, len(sources))
 	for i, s := range sources {
 		inputs[i] = input{name: s.Files[0], effort: effortOfFiles(s.Files, s.AppendOnly()), load: func(sink aof.Sink) (*replay, error) {
@@ -346,6 +362,7 @@ func (r *Repo) importSource(ctx context.Context, s aof.Source, ks *keyspace.Keys
 		}
 		in.mixed = in.mixed || info.Snapshot == "" || in.snapshot != "" && in.snapshot != info.Snapshot
 		in.snapshot = info.Snapshot
+		in.coverage.addFile(info)
 		in.Empty += info.EmptyKeys
 		in.Requests += info.Requests
 		if info.Scripts > 0 {

@@ -61,6 +61,7 @@ func (s *splitter) close() {
 // add divides an input among the shards. Errors: rdb.ErrDuplicate, rdb.ErrUnsupported and those of the input.
 func (s *splitter) add(from input) error {
 	s.inputs = append(s.inputs, from.name)
+	s.in.coverage.nextInput()
 	st, err := from.read(s)
 	if err != nil {
 		return err
@@ -113,6 +114,7 @@ func (s *splitter) addKeys(st *replay) (err error) {
 
 // Add implements aof.Sink.
 func (s *splitter) Add(db int, ref keyspace.Ref) error {
+	s.in.coverage.addKey(ref.Key())
 	part := len(s.ranges)
 	if !isExpired(ref, s.now) {
 		part = s.shardOf(ref.Key())

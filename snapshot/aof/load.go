@@ -59,6 +59,8 @@ type Info struct {
 	Base bool
 	// Snapshot is the creation time of the Redoubt snapshot that the file belongs to, or "".
 	Snapshot string
+	// Clustered: see rdb.Info.
+	Clustered bool
 	// Cut is how many bytes at the end were left out.
 	Cut int64
 }
@@ -135,6 +137,7 @@ func begin(r io.Reader, ks *keyspace.Keyspace, o LoadOptions, info *Info) (*requ
 		return nil, err
 	}
 	info.EmptyKeys, info.Scripts, info.Base = first.EmptyKeys, first.Scripts, first.Aux["aof-base"] == "1"
+	info.Clustered = first.Clustered
 	if o.Server != nil {
 		o.Server.valkey = first.Aux["valkey-ver"] != ""
 	}

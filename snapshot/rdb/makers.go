@@ -179,6 +179,8 @@ func (d *decoder) forkAux(name string) error {
 			d.told = true
 			return d.leaveOfKey(MemberExpiry, true)
 		}
+	case "slot-info": // Valkey's, in place of opSlotInfo
+		d.info.Clustered = true
 	case "shard-count":
 		if d.info.Aux["df-ver"] != "" {
 			return errDragonflyFormat

@@ -102,6 +102,8 @@ type Info struct {
 	EmptyKeys int
 	// Scripts counts those of the script cache, which Redis saved up to 6.2. They are not kept.
 	Scripts int
+	// Clustered is set if the file has the sizes of slots, which Redis 7.4 and Valkey 8 write only in cluster mode.
+	Clustered bool
 }
 
 // Load reads a whole file into ks, which must be empty unless LoadOptions.Merge says
@@ -323,6 +325,7 @@ func (d *decoder) record(op byte) error {
 	case opResizeDB:
 		return d.resizeDB()
 	case opSlotInfo:
+		d.info.Clustered = true
 		return d.skipLengths(3)
 	case opIdle:
 		n, err := d.in.length()
