@@ -50,6 +50,8 @@ func (n *Node) reportStatus(q insight.Question) insight.Report {
 		v.FilesLimitClients = v.MaxClients >= n.settings.ClientFiles
 		v.DifferingSlots, v.SinceMoveMismatch = n.metrics.Slots.Differing()
 		v.DroppedWrites, v.SinceDroppedWrite = n.server.DroppedWrites(), n.server.SinceDroppedWrite()
+		v.LongestWaits = longestWaits(n.engine.Flow.Delays(), n.leading.Load() != nil)
+		v.KeyMismatches = n.engine.Users.Tokens.KeyMismatches(n.engine.Clock.Now())
 		if p := n.leading.Load(); p != nil {
 			v.HeadBytes = p.term.HeadBytes()
 		}

@@ -27,8 +27,10 @@ var accessRules = map[string]struct {
 		command|docs command|list command|getkeys command|getkeysandflags discard echo hello lolwut memory|purge memory|malloc-stats
 		multi ping punsubscribe quit readonly readwrite reset select sunsubscribe time unsubscribe unwatch wait waitaof`},
 	"it shows names and sizes but no values, as in Redis": {func(c *command.Command) bool { return c.Flags&command.Write == 0 }, `
-		client|tracking cluster|countkeysinslot cluster|getkeysinslot cluster|slot-stats clusterscan dbsize ft._list ft.explain keys memory|stats
+		cluster|countkeysinslot cluster|getkeysinslot cluster|slot-stats clusterscan dbsize ft._list ft.explain keys memory|stats
 		memory|doctor pubsub|channels pubsub|numsub pubsub|numpat pubsub|shardchannels pubsub|shardnumsub randomkey scan`},
+	"its messages name only keys that the user has read or may read": {func(c *command.Command) bool { return !c.Keyspace }, `
+		client|tracking`},
 	"channel patterns apply": {func(c *command.Command) bool { return c.Channels != nil }, `
 		psubscribe publish spublish ssubscribe subscribe`},
 	"each command that it runs is checked": {func(c *command.Command) bool { return c.Flags&(command.RunScript|command.RunQueue) != 0 }, `
@@ -134,6 +136,35 @@ func TestHandlersApplyKeyPatterns(t *testing.T) {
 			t.Errorf("%s with all keys: %q", request, allowed)
 		}
 	}
+}
+
+func TestOptionsDoNotHideKeys(t *testing.T) {
+	do := newClient(t)
+	do("SET hr:pay 100", "+OK")
+	do("GEOADD shop:places 8 47 zurich", ":1")
+	do("RPUSH shop:list 1", ":1")
+	for _, key := range []string{"hr:jobs", "news"} {
+		do("XADD "+key+" 1 f v", "$3 1-0")
+		do("XGROUP CREATE "+key+" streams 0", "+OK")
+	}
+
+	do("ACL SETUSER default resetkeys ~shop:* ~by ~STREAMS %R~news", "+OK")
+	for _, request := range []string{
+		"GEORADIUS shop:places 8 47 200 km STORE shop:near STORE hr:pay",
+		"GEORADIUS shop:missing 8 47 200 km STORE shop:near STORE hr:pay",
+		"GEORADIUSBYMEMBER shop:places zurich 200 km STOREDIST shop:near STOREDIST hr:pay",
+		"SORT shop:list STORE by STORE hr:pay",
+		"XREADGROUP COUNT 1 GROUP streams shop:me STREAMS hr:jobs >",
+		"XREADGROUP GROUP streams c NOACK STREAMS news >",
+	} {
+		do(request, "-NOPERM")
+		do("EVAL return(redis.call(unpack(ARGV))) 0 "+request, "-ERR ACL failure in script")
+	}
+	do("GEORADIUS shop:places 8 47 200 km STORE by STORE shop:near", ":1")
+	do("XREAD STREAMS news 0", "*1")
+
+	do("ACL SETUSER default allkeys", "+OK")
+	do("GET hr:pay", "$3 100")
 }
 
 func TestJSONFiltersNeedReadAccess(t *testing.T) {

@@ -150,15 +150,14 @@ func (n *Node) newLeadership(term *etcdfence.Term, end context.CancelCauseFunc, 
 	at := e.Position() // only this goroutine applies entries
 	p := &leadership{term: term, end: end, first: first, away: n.store.Outage, level: e.Level, refuse: n.cfg.RefuseWrites, sealer: n.newSealer(term, at)}
 	p.headAtMost.Store(term.HeadBytes())
-	p.throttle.pressure = p.pressure
 	n.chooseKey(p)
 	cfg := wal.AppenderConfig{
-		MaxBatch: n.cfg.MaxBatch, MaxQueue: p.queueLimit(), Stored: etcdfence.StoredBytes, Level: e.Level, Encrypter: p.encrypter.Load,
+		MaxBatch: n.cfg.MaxBatch, Stored: etcdfence.StoredBytes, Level: e.Level, Encrypter: p.encrypter.Load,
 		InFlight: n.cfg.AppendsInFlight, Now: n.clock.Now,
 		Committed: func(at wal.Position) {
 			e.Commits.Commit(at.Seq)
-			e.Flow.Pops.Signal()
 			p.headAtMost.Store(term.HeadBytes())
+			e.Flow.Committed()
 			p.sealer.Committed(at, term.EntrySize(at.Seq))
 			p.warnHead(n.log)
 		},

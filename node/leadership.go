@@ -8,6 +8,7 @@ import (
 
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/storage/level"
+	"github.com/redoubtdb/redoubt/node/internal/flow"
 	"github.com/redoubtdb/redoubt/s3segments"
 	"github.com/redoubtdb/redoubt/wal"
 )
@@ -26,7 +27,6 @@ type leadership struct {
 	keysWait  trouble                       // what keeps it from a newer one
 
 	headAtMost atomic.Int64 // bytes of the head at the last commit
-	throttle   throttle
 
 	sealer *s3segments.Sealer
 	check  logCheck
@@ -77,17 +77,22 @@ const maxQueue = 64 << 20
 // queueLimit is maxQueue, or less where the queue alone would fill the head before there is anything to seal.
 func (p *leadership) queueLimit() int64 { return min(maxQueue, p.term.HeadLimit()/2) }
 
-// Full implements engine.Term.
-func (p *leadership) Full() bool { return p.queueFull() || p.pressure().holds(0) }
-
-// Overdue implements engine.Term.
-func (p *leadership) Overdue(since time.Time) bool {
-	return !p.queueFull() && !p.pressure().holds(time.Since(since))
+// QueueState implements engine.Term.
+func (p *leadership) QueueState() flow.State {
+	queued, limit := p.appender.QueuedBytes(), p.queueLimit()
+	if queued <= limit/2 || p.queueStuck() {
+		return flow.WideOpen
+	}
+	return flow.OpenIf(queued <= limit)
 }
 
-// queueFull reports whether writes must wait for commits.
-func (p *leadership) queueFull() bool {
-	return p.appender.QueuedBytes() > p.queueLimit() && !p.queueStuck()
+// HeadState implements engine.Term.
+func (p *leadership) HeadState(since time.Time) flow.State {
+	var waited time.Duration
+	if !since.IsZero() {
+		waited = time.Since(since)
+	}
+	return p.pressure().state(waited)
 }
 
 // queueStuck reports whether the queue may have to wait for object storage to return. Admit then refuses every
@@ -97,32 +102,7 @@ func (p *leadership) queueStuck() bool {
 	return h.down && !h.fits(0)
 }
 
-// WaitRoom implements engine.Term.
-func (p *leadership) WaitRoom(ctx context.Context, since time.Time) error {
-	if err := p.waitQueue(ctx); err != nil {
-		return err
-	}
-	return p.throttle.wait(ctx, since)
-}
-
-// stuckPoll is how often a command that waits for the queue checks whether an outage has blocked it.
-const stuckPoll = 250 * time.Millisecond
-
-// waitQueue blocks while the queue is over its limit and not stuck.
-func (p *leadership) waitQueue(ctx context.Context) error {
-	for p.queueFull() {
-		poll, cancel := context.WithTimeout(ctx, stuckPoll)
-		err := p.appender.WaitRoom(poll)
-		expired := poll.Err() != nil && ctx.Err() == nil
-		cancel()
-		if !expired {
-			return err
-		}
-	}
-	return nil
-}
-
-// pressure is what the throttle knows of the head at this moment. Every command asks, so it takes no lock while the head
+// pressure is what the throttle knows of the head at this moment. Every write asks, so it takes no lock while the head
 // has room.
 func (p *leadership) pressure() headPressure {
 	limit, queued := p.term.HeadLimit(), p.appender.QueuedStored()

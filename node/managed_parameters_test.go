@@ -4,9 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"testing"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
+	"github.com/redoubtdb/redoubt/internal/config"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 	"github.com/redoubtdb/redoubt/node/command/commandtest"
 )
@@ -88,4 +90,56 @@ func TestManagedParametersUpdate(t *testing.T) {
 	step(0, 3, bad)
 	step(0, 0, bad) // told once
 	step(1, 0, nil)
+}
+
+func TestManagedNodeRefusesToChangeTheClustersSettings(t *testing.T) {
+	t.Parallel()
+	n := startNode(t, func(c *Config) { c.ManagedParameters = true })
+	c := talk(t, n)
+	update := "`redoubt cluster update " + n.cfg.Cluster
+	for _, refused := range []struct{ name, value, command string }{
+		{"log-retention", "30d", update + " --set log-retention=VALUE`"},
+		{"maxmemory-policy", "allkeys-lru", update + " --set maxmemory-policy=VALUE`"},
+		{"lua-time-limit", "1", update + " --set busy-reply-threshold=VALUE`"},
+		{"client-output-buffer-limit", `"normal 0 0 0 pubsub 0 0 0"`, update + " --set client-output-buffer-limit=VALUE`"},
+		{"maxmemory", "1gb", update + " --node-memory SIZE`"},
+		{"requirepass", "(set)", "`redoubt user update`"},
+		{"auto-aof-rewrite-percentage", "7", "`redoubt snapshot create`"},
+		{"tls-protocols", "TLSv1.2", "`redoubt agent --node-config`"},
+	} {
+		before := c.Get("CONFIG GET slowlog-max-len " + refused.name)
+		got := c.Ask("CONFIG SET slowlog-max-len 1 " + refused.name + " " + refused.value)
+		if !strings.HasPrefix(got, "-ERR CONFIG SET failed (possibly related to argument '"+refused.name+"')") || !strings.Contains(got, refused.command) {
+			t.Errorf("%s: got %q, want a refusal that names %s", refused.name, got, refused.command)
+		}
+		if after := c.Get("CONFIG GET slowlog-max-len " + refused.name); after != before {
+			t.Errorf("%s has become %s", before, after)
+		}
+	}
+
+	for _, accepted := range []string{
+		"notify-keyspace-events Egx", // Spring Session
+		"slowlog-log-slower-than 0 latency-monitor-threshold 5 loglevel debug",
+		`save "" stop-writes-on-bgsave-error no`,
+		// The current values, in other words.
+		"maxmemory-policy NOEVICTION proto-max-bulk-len 512mb verify-interval 1440m",
+		`client-output-buffer-limit "replica 256mb 64mb 60"`,
+	} {
+		c.Expect([2]string{"CONFIG SET " + accepted, "+OK"})
+	}
+	becomesConfig(t, c, "latency-monitor-threshold", "5")
+	becomesConfig(t, c, "verify-interval", "24h")
+}
+
+// Tools write back what they have read.
+func TestManagedNodeAcceptsItsCurrentSettings(t *testing.T) {
+	s := testSettings(Config{ManagedParameters: true, MaxClients: 100})
+	for _, p := range parameters {
+		if p.set == nil || config.Lookup(p.name).NoEffect {
+			continue
+		}
+		if _, err := s.setAll([]change{{p, valueOf(s, p.name)}}); err != nil {
+			t.Errorf("%s: %v", p.name, err)
+		}
+	}
 }

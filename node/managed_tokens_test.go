@@ -19,6 +19,7 @@ import (
 	"github.com/redoubtdb/redoubt/internal/crypto/tlsfiles"
 	"github.com/redoubtdb/redoubt/internal/storage/level"
 	"github.com/redoubtdb/redoubt/internal/telemetry/audit"
+	"github.com/redoubtdb/redoubt/internal/telemetry/insight"
 	"github.com/redoubtdb/redoubt/internal/test/oidcstub"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 	"github.com/redoubtdb/redoubt/node/acl"
@@ -264,4 +265,37 @@ func TestSidecarLogsInOnADetour(t *testing.T) {
 	if got := commandtest.Whisper(t, sidecar.Addr()).Ask("INCR n"); !strings.HasPrefix(got, wrongPass) {
 		t.Errorf("a foreign token: %s", got)
 	}
+}
+
+// Nothing fetches keys that an operator has given, so only the nodes can notice a rotation.
+func TestNodeReportsTokensThatGivenKeysHaveNotSigned(t *testing.T) {
+	t.Parallel()
+	s := startTokenShard(t, nil)
+	giveKeys := func(issuer *oidcstub.Issuer) {
+		s.trust.Issuer.Keys = []byte(issuer.Keys())
+		s.put("users/app", map[string]any{"rules": "on ~* &* +@all", "oidc": s.trust})
+	}
+	giveKeys(s.issuer)
+	// The fetched keys accept the same tokens, so a later user shows when the node has that change.
+	s.put("users/given", map[string]any{"rules": "on ~* &* +@all", "oidc": s.trust})
+	verifier := s.first.engine.Users.Tokens
+	awaitTrue(t, "the given keys", func() bool { return verifier.Check("given", s.issuer.Token("app", nil), time.Now()).Err == nil })
+	reported := func() bool {
+		_, found := s.first.reportStatus(insight.Question{Vitals: true}).Vitals.KeyMismatches[s.issuer.URL]
+		return found
+	}
+
+	const refused = "-WRONGPASS invalid username-password pair or user is disabled."
+	rotated, c := oidcstub.NewOffline(t, s.issuer.URL), talk(t, s.first)
+	c.Expect([2]string{"AUTH app " + rotated.Token("another subject", nil), refused})
+	if reported() {
+		t.Error("a token that no keys would make valid is reported")
+	}
+	c.Expect([2]string{"AUTH app " + rotated.Token("app", nil), refused}, [2]string{"AUTH app " + s.issuer.Token("app", nil), "+OK"})
+	if !reported() {
+		t.Error("a token with the new key is not reported")
+	}
+
+	giveKeys(rotated)
+	awaitTrue(t, "new keys to clear the report", func() bool { return !reported() })
 }

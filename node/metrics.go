@@ -42,6 +42,7 @@ func (n *Node) newMetrics() *metrics.Metrics {
 		MaxClients:        func() int64 { return n.settings.MaxClients.Load() },
 		WaitingForMemory:  func() int { return n.server.Waiting() },
 		ClientWaits:       n.engine.Flow.Waits.Load,
+		LongestWaits:      func() map[string]time.Duration { return longestWaits(n.engine.Flow.Delays(), n.leading.Load() != nil) },
 		DroppedWrites:     func() uint64 { return n.server.DroppedWrites() },
 		TLSFailures:       func() uint64 { return n.server.Stats.TLSFailures.Load() },
 		CertificateExpiry: func() time.Time { return n.settings.tlsFiles.NotAfter() },

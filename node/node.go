@@ -328,7 +328,7 @@ func (n *Node) Close() error {
 		for _, r := range n.relays {
 			errs = append(errs, r.Close())
 		}
-		n.server.ServeOnlyFeeds()
+		n.server.Drain()
 		n.closeErr = errors.Join(append(errs, n.server.Close())...)
 		n.admin.Wait()
 		n.rescuer.tail.Close()

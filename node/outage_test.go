@@ -180,8 +180,8 @@ func TestUnitBeyondTheReserveWaitsForS3(t *testing.T) {
 				if got := other.Ask("SET refused 1"); !strings.HasPrefix(got, "-LOGFULL ") {
 					t.Errorf("a write after the waiting unit: %s", got)
 				}
-				if err := p.WaitRoom(t.Context(), time.Now()); err != nil || p.Full() || p.Committed() != committed || s.pieces() != 0 {
-					t.Fatalf("committed %d after %d, %d pieces, full: %v, %v", p.Committed(), committed, s.pieces(), p.Full(), err)
+				if writesWait(p) || p.Committed() != committed || s.pieces() != 0 {
+					t.Fatalf("committed %d after %d, %d pieces, writes wait: %v", p.Committed(), committed, s.pieces(), writesWait(p))
 				}
 				restoreS3()
 				if got := writer.Line(); got != ":10" || s.first.leading.Load() != p {

@@ -51,6 +51,7 @@ var otherRows = map[string]string{
 	"wait": "not in @blocking, so that users with -@blocking keep it", "waitaof": "as WAIT",
 	"hexpire": "not denyoom, as in Redis 8", "hexpireat": "as HEXPIRE", "hpexpire": "as HEXPIRE", "hpexpireat": "as HEXPIRE",
 	"httl": "its output is nondeterministic, as Redis 8 says", "hpttl": "as HTTL",
+	"xreadgroup": "it changes the group, so its keys need write access",
 }
 
 // TestAllOfTheVersionIsThere: every command of the Redis that a node says it is has the same row here.

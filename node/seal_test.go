@@ -115,8 +115,8 @@ func TestWritesGoOnWhileAFullHeadShrinks(t *testing.T) {
 			}
 			return nil
 		})
-		if used := p.term.HeadBytes(); used <= headLimit*3/4 || p.Full() {
-			t.Fatalf("with %d bytes in the head, writes wait: %v", used, p.Full())
+		if used := p.term.HeadBytes(); used <= headLimit*3/4 || writesWait(p) {
+			t.Fatalf("with %d bytes in the head, writes wait: %v", used, writesWait(p))
 		}
 		// They get half of the segment.
 		for sent := 0; p.sealer.Allowance() > 0; sent += size {

@@ -42,6 +42,8 @@ type settings struct {
 	standbyDisconnect string // guarded by the engine's lock
 	verifyInterval    string // as it was given; guarded by the engine's lock
 
+	cluster      string
+	managed      bool        // a control plane owns the settings
 	groupApplied atomic.Bool // the managed parameters have been read
 
 	segmentSize, headLimit int64
@@ -72,7 +74,7 @@ func newSettings(c *Config, ln server.Listeners, e *engine.Engine, log *slog.Log
 	s := &settings{
 		engine: e, stored: map[string]string{}, databases: c.Databases, debug: c.EnableDebugCommand,
 		port: port(ln.Addr()), tlsPort: port(ln.TLSAddr()), bind: bind(ln), tlsFiles: ln.Files,
-		log: log, logLevel: cmp.Or(c.LogLevel, &slog.LevelVar{}),
+		log: log, logLevel: cmp.Or(c.LogLevel, &slog.LevelVar{}), cluster: c.Cluster, managed: c.ManagedParameters,
 	}
 	s.Init()
 	s.segmentSize, s.headLimit, s.leaseTTL = c.SegmentSize, c.HeadLimit, c.LeaseTTL
@@ -166,6 +168,12 @@ func (s *settings) setAll(changes []change) (failed string, err error) {
 	}()
 	for _, c := range changes {
 		before := c.get(e, s)
+		if d := config.Lookup(c.name); s.managed && d.Owned() {
+			if err := checkUnchanged(d, before, c.value, s.cluster); err != nil {
+				return c.name, err
+			}
+			continue
+		}
 		if err := c.set(e, s, c.value); err != nil {
 			return c.name, err
 		}
@@ -178,6 +186,19 @@ func (s *settings) setAll(changes []change) (failed string, err error) {
 		e.Notifier.MarkSetByClient()
 	}
 	return "", nil
+}
+
+// checkUnchanged refuses a new value for a setting that the control plane owns. The current value is accepted, because
+// tools write back what they have read, and applications set what they depend on.
+func checkUnchanged(d *config.Setting, current, value, cluster string) error {
+	changes, err := d.Changes(current, value)
+	if err != nil {
+		return err
+	}
+	if changes {
+		return badValue("the control plane manages this setting: " + d.HowToChange(cluster))
+	}
+	return nil
 }
 
 // parameter is a setting as CONFIG presents it, under one of its names.

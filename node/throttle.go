@@ -1,24 +1,17 @@
 package node
 
 import (
-	"context"
-	"slices"
-	"sort"
-	"sync"
 	"time"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
+	"github.com/redoubtdb/redoubt/node/internal/flow"
 	"github.com/redoubtdb/redoubt/s3segments"
 	"github.com/redoubtdb/redoubt/wal"
 )
 
-const (
-	// longestThrottle is how long a write waits while the head has room for it. Some clients time out after 2 s, and
-	// send the write again.
-	longestThrottle = 1500 * time.Millisecond
-	// throttlePoll is how often the oldest waiting write checks whether it may run.
-	throttlePoll = 5 * time.Millisecond
-)
+// longestThrottle is how long a write waits while the head has room for it. Some clients time out after 2 s, and
+// send the write again.
+const longestThrottle = 1500 * time.Millisecond
 
 // headPressure is the state of the log head and its sealer that decides whether a write is throttled. Sizes are in bytes.
 // The zero value throttles nothing.
@@ -57,70 +50,13 @@ func (h headPressure) holds(waited time.Duration) bool {
 	return h.used > start+opened
 }
 
-// throttle makes writes wait for the sealer, and lets the oldest go first.
-type throttle struct {
-	pressure func() headPressure
-
-	mu      sync.Mutex
-	waiting []*throttledWrite // oldest first
-}
-
-type throttledWrite struct {
-	since time.Time
-	first chan struct{} // it may have become the oldest
-}
-
-// wait blocks until a write that has waited since some time is the oldest, and may run. Another write can still take the room
-// before it, and it then waits again in its former place.
-func (t *throttle) wait(ctx context.Context, since time.Time) error {
-	if !t.pressure().holds(time.Since(since)) {
-		return nil
+// state is the room for a write that has waited for some time.
+func (h headPressure) state(waited time.Duration) flow.State {
+	if !h.paced {
+		return flow.WideOpen
 	}
-	w := t.join(since)
-	defer t.leave(w)
-
-	for {
-		var poll <-chan time.Time
-		if t.isFirst(w) {
-			if !t.pressure().holds(time.Since(since)) {
-				return nil
-			}
-			poll = time.After(throttlePoll)
-		}
-		select {
-		case <-poll:
-		case <-w.first:
-		case <-ctx.Done():
-			return ctx.Err()
-		}
+	if start, _ := throttleRange(h.limit); h.used <= start {
+		return flow.WideOpen
 	}
-}
-
-func (t *throttle) join(since time.Time) *throttledWrite {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	w := &throttledWrite{since: since, first: make(chan struct{}, 1)}
-	at := sort.Search(len(t.waiting), func(i int) bool { return t.waiting[i].since.After(since) })
-	t.waiting = slices.Insert(t.waiting, at, w)
-	return w
-}
-
-func (t *throttle) isFirst(w *throttledWrite) bool {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	return t.waiting[0] == w
-}
-
-func (t *throttle) leave(w *throttledWrite) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	at := slices.Index(t.waiting, w)
-	t.waiting = slices.Delete(t.waiting, at, at+1)
-	if at > 0 || len(t.waiting) == 0 {
-		return
-	}
-	select {
-	case t.waiting[0].first <- struct{}{}:
-	default:
-	}
+	return flow.OpenIf(!h.holds(waited))
 }

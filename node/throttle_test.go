@@ -1,14 +1,10 @@
 package node
 
 import (
-	"slices"
-	"sync"
-	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
-	"github.com/redoubtdb/redoubt/internal/test/bubble"
+	"github.com/redoubtdb/redoubt/node/internal/flow"
 )
 
 func TestThrottleHolds(t *testing.T) {
@@ -35,31 +31,25 @@ func TestThrottleHolds(t *testing.T) {
 	}
 }
 
-// A write that has lost the room to another comes back with the time of its first wait.
-func TestOldestThrottledWriteGoesFirst(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
-		var room atomic.Int64 // for so many writes
-		th := throttle{pressure: func() headPressure {
-			allowed := room.CompareAndSwap(1, 0)
-			return headPressure{limit: 256 << 20, used: 256 << 20, paced: true, advancing: true, allowed: allowed}
-		}}
-		var waiting sync.WaitGroup
-		defer waiting.Wait()
-		ran := make(chan int)
-		for _, age := range []int{2, 4, 1, 5, 3} {
-			waiting.Go(func() {
-				th.wait(t.Context(), time.Now().Add(-time.Duration(age)*time.Second))
-				ran <- age
-			})
-			synctest.Wait()
+// Writes must keep their order while the head is short of room, and must not pay for that otherwise.
+func TestThrottledWritesQueueOnlyWhileRoomIsShort(t *testing.T) {
+	const mib = 1 << 20
+	for name, c := range map[string]struct {
+		head headPressure
+		want flow.State
+	}{
+		"up to three quarters": {headPressure{paced: true, used: 192 * mib}, flow.WideOpen},
+		"a share of a segment": {headPressure{paced: true, used: 193 * mib, allowed: true}, flow.Open},
+		"beyond":               {headPressure{paced: true, used: 193 * mib}, flow.Closed},
+		"an outage":            {headPressure{used: 222 * mib}, flow.WideOpen},
+	} {
+		c.head.limit = 256 * mib
+		if got := c.head.state(0); got != c.want {
+			t.Errorf("%s: the state is %v, want %v", name, got, c.want)
 		}
-		var order []int
-		for range 5 {
-			room.Store(1)
-			order = append(order, <-ran)
-		}
-		if !slices.Equal(order, []int{5, 4, 3, 2, 1}) {
-			t.Errorf("they ran in the order of ages %v", order)
-		}
-	})
+	}
+}
+
+func writesWait(p *leadership) bool {
+	return p.QueueState() == flow.Closed || p.HeadState(time.Time{}) == flow.Closed
 }

@@ -359,6 +359,15 @@ groups:
           description: "If the write was a pop, its job is lost. The node's log names the client and the limit."
           runbook: "docs/operating/runbooks.md#repliesdropped"
 
+      - alert: RedoubtClientsWaiting
+        expr: |
+          redoubt_longest_client_wait_seconds >= 2.5
+        labels: {severity: warning}
+        annotations:
+          summary: "A client of node {{ $labels.node }} of {{ $labels.cluster }} has waited {{ $value | humanizeDuration }} for the budget {{ $labels.budget }}"
+          description: "For client_memory and write_replies, look for slow or paused clients, or raise `maxmemory-clients`. For log_head, check the bucket, or raise `head-limit`. For commits, check etcd. For stored_replies, check the relays."
+          runbook: "docs/operating/runbooks.md#clientswaiting"
+
       - alert: RedoubtScriptBlocksNode
         expr: |
           redoubt_slow_script_seconds > 0

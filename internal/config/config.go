@@ -54,6 +54,9 @@ type Setting struct {
 	// NoEffect marks a setting that exists only for compatibility with Redis. Its value is validated, stored and
 	// shown, and changes nothing. Help says why.
 	NoEffect bool
+	// PerNode lets CONFIG SET change the setting on a managed node too (see Owned). It is for what applications set at
+	// their start, what only aids a diagnosis, and what a control plane cannot set.
+	PerNode bool
 	// NotInGroups says why a parameter group cannot have the setting, if no rule of WhyNotInGroups does.
 	NotInGroups string
 

@@ -40,6 +40,7 @@ This page lists every setting of a node. The column "Set in" uses these terms:
 | dev redis.conf | A directive in the file given to 'redoubt dev --config'. |
 | redis.conf | A directive in the redis.conf of 'redoubt node' or 'redoubt dev'. It has no flag, variable or YAML key. |
 | CONFIG SET | The command. It changes one node until that node restarts. |
+| unmanaged CONFIG SET | The same, but only in a cluster without a control plane. A managed node accepts the current value, and answers any other with the command that changes it. |
 | group | A parameter group, which the control plane applies to every node of a cluster. |
 | cluster | ['redoubt cluster update --set'](../operating/operations.md#change-a-clusters-parameters), which overrides the group for one cluster. |
 | server set | A flag of ['redoubt server set'](../operating/operations.md#change-settings), which sets the default for all clusters. |
@@ -136,8 +137,8 @@ func places(s *Setting) string {
 		has  bool
 	}{
 		{"node", s.In(Node)}, {"dev", s.In(DevFlag)}, {"dev redis.conf", s.In(DevConf)},
-		{"redis.conf", !s.In(Node) && (changes || setsFlag)}, {"CONFIG SET", changes}, {"group", s.In(Group)},
-		{"cluster", s.In(Group) || s.In(Tuning)}, {"server set", s.In(Tuning)},
+		{"redis.conf", !s.In(Node) && (changes || setsFlag)}, {"CONFIG SET", changes && !s.Owned()}, {"unmanaged CONFIG SET", s.Owned()},
+		{"group", s.In(Group)}, {"cluster", s.In(Group) || s.In(Tuning)}, {"server set", s.In(Tuning)},
 	} {
 		if p.has {
 			names = append(names, p.name)

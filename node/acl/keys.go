@@ -23,6 +23,18 @@ func (u *User) KeyFilter(r *Request, flags command.KeyFlags, prefixes []string) 
 	}
 }
 
+// Readable returns those of keys that a pattern of the user lets it read, whatever commands it may run.
+// It does not change keys, but may return them.
+func (u *User) Readable(keys []string) []string {
+	if u.root.allKeys {
+		return keys
+	}
+	return slices.DeleteFunc(slices.Clone(keys), func(key string) bool {
+		may := func(s *selector) bool { return s.allKeys || s.mayTouch([]byte(key), read) }
+		return !may(u.root) && !slices.ContainsFunc(u.more, may)
+	})
+}
+
 // covers reports whether a pattern evidently allows every key with a prefix.
 func (s *selector) covers(prefix string, need access) bool {
 	return s.allKeys || slices.ContainsFunc(s.keys, func(k keyPattern) bool {

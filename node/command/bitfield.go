@@ -205,8 +205,7 @@ func (op *fieldOp) apply(s []byte) (reply int64, changed, ok bool) {
 // bitFieldKeys tells BITFIELD that only reads from one that writes.
 func bitFieldKeys(dst []KeyPos, args [][]byte) ([]KeyPos, error) {
 	flags := KeyRO | KeyAccess
-	o := Options{Pos: 1, args: args}
-	for o.Next() {
+	for o := optionsOf(args, 2); o.Next(); {
 		if o.Is("GET") && o.Values(2) || o.Is("OVERFLOW") && o.Value() {
 			continue
 		}

@@ -28,7 +28,7 @@ import (
 // of its own right behind the one that woke it; it then answers or asks to
 // wait again, which leaves it its place in the queue. Whoever waits longest on a
 // key comes first, keys in the order in which they became ready. When the time has
-// passed the client is answered a null array.
+// passed and the keys have nothing for it, the client is answered a null array.
 //
 // What wakes is Ctx.Changed, so handlers report a change after they made it; see
 // Wakes for what does not.

@@ -11,7 +11,8 @@
 //	keys, err := cmd.AppendKeys(keys[:0], args)
 //	cmd.Handler(&ctx)
 //
-// The table is the only source of this metadata.
+// The table is the only source of this metadata. ACLs, routing, client-side caching and the importer all take a
+// request's keys from AppendKeys, so a handler must touch no others. TestHandlersTouchOnlyTheirKeys checks every row.
 //
 // # Execution
 //

@@ -36,12 +36,12 @@ func geoRows() []*Command {
 			KeySpecs: []KeySpec{Key(1, store), Key(2, access)}, Handler: cmdGeoSearchStore},
 		{Name: "georadius", Summary: "Returns or stores the members in a circle; an old form of GEOSEARCH",
 			Since: "3.2.0", Arity: -6, Flags: Write | DenyOOM,
-			KeySpecs: []KeySpec{Key(1, access), after("STORE", 6), after("STOREDIST", 6)}, GetKeys: geoRadiusKeys(6), Handler: cmdGeoRadius},
+			KeySpecs: []KeySpec{Key(1, access), after("STORE", 6), after("STOREDIST", 6)}, GetKeys: formGeoRadius.keys, Handler: cmdGeoRadius},
 		{Name: "georadius_ro", Summary: "Returns the members in a circle; an old form of GEOSEARCH",
 			Since: "3.2.10", Arity: -6, Flags: ReadOnly, KeySpecs: one(access), Handler: cmdGeoRadiusRO},
 		{Name: "georadiusbymember", Summary: "Returns or stores the members around one; an old form of GEOSEARCH",
 			Since: "3.2.0", Arity: -5, Flags: Write | DenyOOM,
-			KeySpecs: []KeySpec{Key(1, access), after("STORE", 5), after("STOREDIST", 5)}, GetKeys: geoRadiusKeys(5), Handler: cmdGeoRadiusByMember},
+			KeySpecs: []KeySpec{Key(1, access), after("STORE", 5), after("STOREDIST", 5)}, GetKeys: formGeoRadiusMember.keys, Handler: cmdGeoRadiusByMember},
 		{Name: "georadiusbymember_ro", Summary: "Returns the members around one; an old form of GEOSEARCH",
 			Since: "3.2.10", Arity: -5, Flags: ReadOnly, KeySpecs: one(access), Handler: cmdGeoRadiusByMemberRO},
 	}
@@ -214,17 +214,14 @@ func cmdGeoDist(c *Ctx) {
 	c.answerDistance(geo.Distance(a, b) / unit)
 }
 
-// geoRadiusKeys is the GetKeys of a command whose options begin at argument from. It finds every destination:
-// the key specs find only the first, and the last is written.
-func geoRadiusKeys(from int) func([]KeyPos, [][]byte) ([]KeyPos, error) {
-	return func(dst []KeyPos, args [][]byte) ([]KeyPos, error) {
-		dst = append(dst, KeyPos{1, KeyRO | KeyAccess})
-		for i := from; i+1 < len(args); i++ {
-			if EqualFold(args[i], "STORE") || EqualFold(args[i], "STOREDIST") {
-				i++
-				dst = append(dst, KeyPos{i, KeyOW | KeyUpdate})
-			}
+// keys is the GetKeys of GEORADIUS and GEORADIUSBYMEMBER. Of several STORE and STOREDIST options, the last is written.
+func (f *geoForm) keys(dst []KeyPos, args [][]byte) ([]KeyPos, error) {
+	stored := 0
+	for o := optionsOf(args, f.options); o.Next(); {
+		// COUNT is the only other option with a value, and the handler refuses one that is no number.
+		if (o.Is("STORE") || o.Is("STOREDIST")) && o.Value() {
+			stored = o.Pos
 		}
-		return dst, nil
 	}
+	return appendSourceAndStored(dst, stored), nil
 }

@@ -69,12 +69,15 @@ var ErrInvalidKeys = errors.New("command: keys cannot be found in the arguments"
 
 // AppendKeys appends the keys of a request to dst, and with the flag KeyNot what
 // decides the slot without being one. The number of arguments has been checked.
-// Error: ErrInvalidKeys.
+// The handler touches no other key, unless the row has Keyspace or runs other commands.
+// Error: ErrInvalidKeys, and then the handler touches none.
 func (c *Command) AppendKeys(dst []KeyPos, args [][]byte) ([]KeyPos, error) {
 	start, exact := len(dst), len(c.KeySpecs) > 0
 	for i := range c.KeySpecs {
 		s := &c.KeySpecs[i]
-		if s.Flags&KeyVariableFlags != 0 {
+		// A search for a keyword also finds values and keys that are spelled like it, and stops at the
+		// first of several. GetKeys reads the options as the handler does.
+		if s.Flags&KeyVariableFlags != 0 || (s.Begin == BeginKeyword && c.GetKeys != nil) {
 			exact = false
 			break
 		}
@@ -156,6 +159,16 @@ func (s *KeySpec) begin(args [][]byte) (int, bool) {
 		return 0, true
 	}
 	return 0, false
+}
+
+// appendSourceAndStored appends the keys of a command that reads its first argument, and
+// overwrites the one at index stored unless that is 0.
+func appendSourceAndStored(dst []KeyPos, stored int) []KeyPos {
+	dst = append(dst, KeyPos{1, KeyRO | KeyAccess})
+	if stored > 0 {
+		dst = append(dst, KeyPos{stored, KeyOW | KeyUpdate})
+	}
+	return dst
 }
 
 // countedKeys is a row's GetKeys for keys that follow their number, argument num,

@@ -2,6 +2,7 @@ package command
 
 import (
 	"bytes"
+	"fmt"
 	"slices"
 	"testing"
 )
@@ -25,5 +26,34 @@ func TestShortestRequestsHaveTheirKeys(t *testing.T) {
 	c, _ := NewTable(Data()).Lookup(args)
 	if keys, _ := c.AppendKeys(nil, args); !slices.Equal(keys, []KeyPos{{1, KeyRW | KeyAccess | KeyInsert}}) {
 		t.Errorf("PFMERGE without sources has the keys %v", keys)
+	}
+}
+
+func TestKeysAmongOptions(t *testing.T) {
+	const read, stored, consumed = "[RO access]", "[OW update]", "[RW access update]"
+	table := NewTable(Data())
+	for request, want := range map[string]string{
+		"GEORADIUS a 8 47 200 km STORE b STORE c":            "a" + read + "c" + stored,
+		"GEORADIUS a 8 47 200 km STOREDIST b STORE c":        "a" + read + "c" + stored,
+		"GEORADIUS a 8 47 200 km STORE storedist ASC":        "a" + read + "storedist" + stored,
+		"GEORADIUSBYMEMBER a store 200 km STORE b STORE c":   "a" + read + "c" + stored,
+		"SORT a STORE by STORE c":                            "a" + read + "c" + stored,
+		"SORT a STORE store ALPHA":                           "a" + read + "store" + stored,
+		"SORT a BY store GET store ALPHA":                    "a" + read,
+		"XREADGROUP GROUP g c GROUP streams c STREAMS a >":   "a" + consumed,
+		"XREADGROUP NOACK GROUP g streams STREAMS a b > >":   "a" + consumed + "b" + consumed,
+		"XREADGROUP GROUP g c STREAMS group streams b > > >": "group" + consumed + "streams" + consumed + "b" + consumed,
+		"XREAD COUNT 1 STREAMS streams b 0 0":                "streams" + read + "b" + read,
+	} {
+		args := bytesOf(request)
+		cmd, _ := table.Lookup(args)
+		keys, err := cmd.AppendKeys(nil, args)
+		got := ""
+		for _, k := range keys {
+			got += fmt.Sprintf("%s%s", args[k.Index], k.Flags.Names())
+		}
+		if got != want || err != nil {
+			t.Errorf("%s has the keys %s (error: %v), want %s", request, got, err, want)
+		}
 	}
 }

@@ -22,7 +22,9 @@ type Options struct {
 }
 
 // Options begins at argument from.
-func (c *Ctx) Options(from int) Options { return Options{Pos: from - 1, args: c.Args} }
+func (c *Ctx) Options(from int) Options { return optionsOf(c.Args, from) }
+
+func optionsOf(args [][]byte, from int) Options { return Options{Pos: from - 1, args: args} }
 
 // Next reads the next option; false behind the last.
 func (o *Options) Next() bool {

@@ -32,6 +32,7 @@ import (
 //   - the last digit of a sine is not always right in C, which shows in a few of the
 //     scores that STOREDIST makes, and hardly ever in a distance, see TestDistancesEqualRedis;
 //   - Redis 7.0 is not 7.2, and idle times grow, see sameStreamReply;
+//   - Redis names keys or flags that its command does not use, see asksForMisreadKeys;
 //   - Redis shares the objects of small integers, which shows in REFCOUNT and
 //     IDLETIME, and Redoubt keeps no access times.
 func (d *driver) sameReply(name string, args [][]byte, want, got []byte) error {
@@ -62,6 +63,9 @@ func (d *driver) sameReply(name string, args [][]byte, want, got []byte) error {
 		return nil
 	}
 	if asksForKeyOfLonePFMerge(args) && w.Type == '-' && g.Type == '*' && len(g.Elems) == 1 {
+		return nil
+	}
+	if asksForMisreadKeys(args) {
 		return nil
 	}
 	if w.Type != g.Type {
@@ -137,6 +141,27 @@ func isNewer(args [][]byte) bool {
 // destination, as we do, but 7.4 and earlier find none.
 func asksForKeyOfLonePFMerge(args [][]byte) bool {
 	return len(args) == 4 && command.EqualFold(args[0], "command") && command.EqualFold(args[2], "pfmerge")
+}
+
+// asksForMisreadKeys reports whether a request asks for keys that Redis gets wrong: it says that XREADGROUP only reads,
+// and misreads a second STORE option or a destination that is spelled like an option.
+// TestKeysAmongOptions has our answers.
+func asksForMisreadKeys(args [][]byte) bool {
+	if len(args) < 3 || !command.EqualFold(args[0], "command") {
+		return false
+	}
+	name := strings.ToLower(string(args[2]))
+	if name == "xreadgroup" {
+		return command.EqualFold(args[1], "getkeysandflags")
+	}
+	if name != "sort" && name != "georadius" && name != "georadiusbymember" {
+		return false
+	}
+	stores := func(arg []byte) bool { return command.EqualFold(arg, "STORE") || command.EqualFold(arg, "STOREDIST") }
+	first := slices.IndexFunc(args, stores)
+	return first >= 0 && slices.ContainsFunc(args[first+1:], func(arg []byte) bool {
+		return stores(arg) || slices.Contains([]string{"BY", "GET", "LIMIT"}, strings.ToUpper(string(arg)))
+	})
 }
 
 // nearDistances compares replies in which numbers with a fraction are distances.

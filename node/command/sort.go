@@ -32,28 +32,24 @@ func sortRows() []*Command {
 }
 
 func sortROKeys(dst []KeyPos, _ [][]byte) ([]KeyPos, error) {
-	return append(dst, KeyPos{1, KeyRO | KeyAccess}), nil
+	return appendSourceAndStored(dst, 0), nil
 }
 
-// sortKeys are the key that is sorted and the last one that is stored to; words that
-// are values of other options are passed over.
+// sortKeys are the key that is sorted and the last one that is stored to. The value of an
+// option is never an option itself, whatever its spelling.
 func sortKeys(dst []KeyPos, args [][]byte) ([]KeyPos, error) {
-	dst = append(dst, KeyPos{1, KeyRO | KeyAccess})
 	stored := 0
-	for i := 2; i < len(args); i++ {
+	for o := optionsOf(args, 2); o.Next(); {
 		switch {
-		case EqualFold(args[i], "LIMIT"):
-			i += 2
-		case EqualFold(args[i], "GET"), EqualFold(args[i], "BY"):
-			i++
-		case EqualFold(args[i], "STORE") && i+1 < len(args):
-			stored = i + 1
+		case o.Is("LIMIT"):
+			o.Values(2)
+		case o.Is("GET"), o.Is("BY"):
+			o.Value()
+		case o.Is("STORE") && o.Value():
+			stored = o.Pos
 		}
 	}
-	if stored > 0 {
-		dst = append(dst, KeyPos{stored, KeyOW | KeyUpdate})
-	}
-	return dst, nil
+	return appendSourceAndStored(dst, stored), nil
 }
 
 func cmdSort(c *Ctx) { sortCommand(c, true) }

@@ -37,9 +37,9 @@ func streamRows() []*Command {
 		{Name: "xrevrange", Summary: "Returns the entries between two IDs, the last one first",
 			Since: "5.0.0", Arity: -4, Flags: ReadOnly, KeySpecs: one(access), Handler: cmdXRevRange},
 		{Name: "xread", Summary: "Returns what is behind given IDs in several streams",
-			Since: "5.0.0", Arity: -4, Flags: ReadOnly | Blocking, KeySpecs: streamKeys(1), Handler: cmdXRead},
+			Since: "5.0.0", Arity: -4, Flags: ReadOnly | Blocking, KeySpecs: streamKeys(1, KeyRO|KeyAccess), Handler: cmdXRead},
 		{Name: "xreadgroup", Summary: "Delivers new or pending entries of several streams to a consumer",
-			Since: "5.0.0", Arity: -7, Flags: Write | Blocking, KeySpecs: streamKeys(4), Handler: cmdXReadGroup},
+			Since: "5.0.0", Arity: -7, Flags: Write | Blocking, KeySpecs: streamKeys(4, groupReadFlags), GetKeys: groupReadKeys, Handler: cmdXReadGroup},
 		{Name: "xack", Summary: "Acknowledges entries that were delivered to a group",
 			Since: "5.0.0", Arity: -4, Flags: Write | Fast, KeySpecs: one(update), Handler: cmdXAck},
 		{Name: "xnack", Summary: "Releases pending entries so that any consumer can claim them",
@@ -63,8 +63,30 @@ func streamRows() []*Command {
 
 // streamKeys is the key specs of XREAD and XREADGROUP: the first half of what follows
 // STREAMS, which is looked for from argument from on.
-func streamKeys(from int) []KeySpec {
-	return []KeySpec{{Flags: KeyRO | KeyAccess, Begin: BeginKeyword, Keyword: "STREAMS", From: from, Last: -1, Step: 1, Limit: 2}}
+func streamKeys(from int, f KeyFlags) []KeySpec {
+	return []KeySpec{{Flags: f, Begin: BeginKeyword, Keyword: "STREAMS", From: from, Last: -1, Step: 1, Limit: 2}}
+}
+
+// groupReadFlags are what XREADGROUP does with a stream. Redis declares only a read, which lets
+// a user without write access take entries from a group's consumers.
+const groupReadFlags = KeyRW | KeyAccess | KeyUpdate
+
+// groupReadKeys is the GetKeys of XREADGROUP, whose group or consumer may be named STREAMS.
+// The handler refuses any other option's value that is no number, so XREAD needs only its spec.
+func groupReadKeys(dst []KeyPos, args [][]byte) ([]KeyPos, error) {
+	for o := optionsOf(args, 1); o.Next(); {
+		switch {
+		case o.Is("GROUP"):
+			o.Values(2)
+		case o.Is("STREAMS"):
+			keys, ok := streamKeys(o.Pos, groupReadFlags)[0].appendKeys(dst, args)
+			if !ok {
+				return dst, ErrInvalidKeys
+			}
+			return keys, nil
+		}
+	}
+	return dst, ErrInvalidKeys
 }
 
 // readStream is LookupRead of a stream, nil when the key is absent; see readString.

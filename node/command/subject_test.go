@@ -2,7 +2,6 @@ package command_test
 
 import (
 	"bytes"
-	"errors"
 	"fmt"
 	"math/rand/v2"
 	"testing"
@@ -183,10 +182,6 @@ func (s *subject) checkTouched(cmd *command.Command, args [][]byte, before map[d
 	}
 	named := map[string]bool{}
 	keys, err := cmd.AppendKeys(nil, args)
-	if errors.Is(err, command.ErrInvalidKeys) && cmd.First > 0 {
-		// As in Redis, PFMERGE without sources has keys that its specs do not find.
-		keys, err = []command.KeyPos{{Index: cmd.First}}, nil
-	}
 	if err != nil && s.out.B[0] != '-' {
 		s.t.Errorf("%q: %v", args, err)
 	}

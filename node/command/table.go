@@ -31,9 +31,10 @@ type Command struct {
 	// (KEYS, DBSIZE, FLUSHALL): its reply waits for the whole log.
 	Keyspace bool
 
-	// GetKeys finds the keys where the specs cannot, or where their flags
-	// depend on the arguments. It appends to dst; ErrInvalidKeys when the
-	// arguments make no sense. The number of arguments has been checked.
+	// GetKeys finds the keys where the specs cannot, where they follow a keyword, or
+	// where their flags depend on the arguments. It must read the options as Handler does.
+	// It appends to dst; ErrInvalidKeys when the arguments make no sense. The number of
+	// arguments has been checked. Callers use AppendKeys.
 	GetKeys func(dst []KeyPos, args [][]byte) ([]KeyPos, error)
 
 	// Secret tells which arguments must not be shown to people; nil: none.

@@ -4,7 +4,11 @@ import (
 	"strconv"
 
 	"github.com/redoubtdb/redoubt/internal/base/large"
+	"github.com/redoubtdb/redoubt/node/internal/iobuf"
 )
+
+// spareShare is the part of a large string's length that its buffer has in addition, for some replies behind it.
+const spareShare = 16
 
 // Deferred is a bulk string that takes long to make.
 type Deferred interface {
@@ -67,14 +71,22 @@ func (w *Writer) Defer(d Deferred) {
 
 // copyBulk writes a large bulk string, which Go could not interrupt if append copied it.
 func (w *Writer) copyBulk(b []byte) {
-	w.reserve(len(b) + len(b)/16)
-	w.B = large.Grow(w.B, len(b)+len(b)/16) // and for some replies behind it
+	w.reserve(len(b) + len(b)/spareShare)
+	w.B = large.Grow(w.B, len(b)+len(b)/spareShare)
 	w.header('$', len(b))
 	w.B = append(large.Append(w.B, b), "\r\n"...)
 }
 
 // Len is the length of B, and what Fill is known to add.
 func (w *Writer) Len() int { return len(w.B) + w.left }
+
+// Memory is the size of the buffer, or of the one that Fill is going to need.
+func (w *Writer) Memory() int {
+	if w.Complete() {
+		return cap(w.B)
+	}
+	return max(cap(w.B), iobuf.Size(w.Len()+w.Len()/spareShare+framing))
+}
 
 // MaxLen is Len, with the most that Fill may add.
 func (w *Writer) MaxLen() int {
@@ -133,8 +145,8 @@ func (w *Writer) fill() {
 	if pieces := w.pieces(); !w.Over {
 		n := size(pieces)
 		w.B = w.B[:first]
-		w.reserve(n + n/16)
-		w.B = large.Grow(w.B, n+n/16)
+		w.reserve(n + n/spareShare)
+		w.B = large.Grow(w.B, n+n/spareShare)
 		for _, p := range pieces {
 			w.B = large.Append(w.B, p)
 		}

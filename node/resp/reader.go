@@ -113,7 +113,15 @@ func (r *Reader) Needs() int {
 
 // Saturated reports whether so many whole commands wait that none should be read before some have been consumed.
 func (r *Reader) Saturated() bool {
-	return r.limits.Request < r.limits.QueryBuffer && r.Buffered() >= r.mostBuffer()
+	if r.limits.Request >= r.limits.QueryBuffer {
+		return false
+	}
+	most := r.mostBuffer()
+	if r.w == len(r.buf) && r.w >= most {
+		// The buffer cannot grow, so the next read would move all that waits. That must gain more than a few commands.
+		most -= most / 8
+	}
+	return r.Buffered() >= most
 }
 
 // NearLimit reports whether the next Fill could end with ErrQueryBufferLimit.
@@ -251,16 +259,22 @@ func (r *Reader) grown(waiting int) int {
 	return max(minBuffer, min(size, max(r.mostBuffer(), waiting+1), r.limits.QueryBuffer+1))
 }
 
-// announced returns the size of the command up to the end of its current argument, or 0 if that is not known.
+// announced returns the size of a buffer for the command up to the end of its current argument, with room for
+// the arguments that follow, or 0 if that is not known.
 func (r *Reader) announced() int {
 	if r.left == 0 || r.bulk < 0 || r.discarding {
 		return 0
 	}
 	need := r.pos + r.bulk + 2
-	if r.left > 1 && need > keepBuffer {
+	if r.left == 1 {
+		return need
+	}
+	if need > keepBuffer {
 		need += minBuffer // for options such as EX, which would otherwise double the buffer
 	}
-	return need
+	// Growing by one argument at a time would copy the command once for each. Only the earlier arguments count
+	// here: they have arrived, and a single large value still gets a buffer of its own size.
+	return max(need, r.pos+r.pos/2)
 }
 
 // mostBuffer has room for the largest request, and for the line that shows a request to be larger.

@@ -316,6 +316,18 @@ tests:
       - expr: group by (cluster) (ALERTS{alertname="RedoubtRepliesDropped",alertstate="firing"})
         eval_time: 16m
 
+  - name: ClientsWaiting
+    interval: 1m
+    input_series:
+      - {series: 'redoubt_longest_client_wait_seconds{job="redoubt",instance="bad-a",cluster="bad",node="a",budget="client_memory"}', values: 0x4 12 0x5}
+      - {series: 'redoubt_longest_client_wait_seconds{job="redoubt",instance="good-a",cluster="good",node="a",budget="log_head"}', values: 1.5x11}
+    promql_expr_test:
+      - expr: group by (cluster, budget) (ALERTS{alertname="RedoubtClientsWaiting",alertstate="firing"})
+        eval_time: 5m
+        exp_samples: [{labels: '{cluster="bad",budget="client_memory"}', value: 1}]
+      - expr: group by (cluster, budget) (ALERTS{alertname="RedoubtClientsWaiting",alertstate="firing"})
+        eval_time: 7m
+
   - name: SnapshotOld
     interval: 1m
     input_series:

@@ -22,7 +22,11 @@ const (
 	KeptBySeq        Variant = "kept-by-seq"
 	NewerFormat      Variant = "newer-format"
 	JoinedRequest    Variant = "joined-request"
-	UnawaitedMemory  Variant = "unawaited-memory"
+
+	UnawaitedMemory Variant = "unawaited-memory"
+	UnfairGate      Variant = "unfair-gate"
+	AbandonedRuns   Variant = "abandoned-runs"
+	HeldPopTimesOut Variant = "held-pop-times-out"
 
 	UnorderedAppend    Variant = "unordered-append"
 	AnyPredecessor     Variant = "any-predecessor"
@@ -82,7 +86,7 @@ type Info struct {
 // scenario for each of these, and random faults are not expected to find them.
 func (v Variant) Staged() bool {
 	return v == AnyPredecessor || v == GapRetried || v == LateAnswerBelieved || v == UncountedFlights || v == KeptBySeq ||
-		v == UnawaitedMemory
+		v == UnawaitedMemory || v == UnfairGate || v == AbandonedRuns || v == HeldPopTimesOut
 }
 
 // Sharded reports whether the variant shows only while slots move between shards.
@@ -173,5 +177,8 @@ func All() []Info {
 		{EarlyCopy, 24, "a promoted region copies its log before the other region has rejoined"},
 		{ForgottenPromotion, 24, "a region that rejoins ignores that its own promotion had already forked the log"},
 		{UnawaitedMemory, 27, "commands run although the clients' memory has no room for their replies"},
+		{UnfairGate, 27, "the newest of the waiting commands runs first, and the light lanes overtake without a bound"},
+		{AbandonedRuns, 27, "a command that waits runs although its client has left"},
+		{HeldPopTimesOut, 27, "a blocking pop times out while its key waits at a gate"},
 	}
 }

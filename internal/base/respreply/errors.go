@@ -28,6 +28,7 @@ const (
 	AliasExists    Phrase = "Alias already exists"
 
 	ValkeyIndexExists Phrase = "in database 0 already exists"
+	CannotSkipKeys    Phrase = "SKIPINITIALSCAN cannot leave out existing keys"
 )
 
 // Replies of older versions of Redoubt, or of a shard that still has such a node.

@@ -123,6 +123,13 @@ var nodeAlerts = []Alert{
 		Description: "If the write was a pop, its job is lost. The node's log names the client and the limit.",
 	},
 	{
+		Name: "RedoubtClientsWaiting", Code: ClientsWaiting, Severity: Warning, Threshold: seconds(LongWait),
+		When:        "A node reports a wait of {threshold} or more.",
+		Expr:        `redoubt_longest_client_wait_seconds >= {threshold}`,
+		Summary:     "A client of node {{ $labels.node }} of {{ $labels.cluster }} has waited {{ $value | humanizeDuration }} for the budget {{ $labels.budget }}",
+		Description: "For client_memory and write_replies, look for slow or paused clients, or raise `maxmemory-clients`. For log_head, check the bucket, or raise `head-limit`. For commits, check etcd. For stored_replies, check the relays.",
+	},
+	{
 		Name: "RedoubtScriptBlocksNode", Code: ScriptBlocksNode, Severity: Critical,
 		When:        "A node reports such a script.",
 		Expr:        `redoubt_slow_script_seconds > 0`,

@@ -73,6 +73,7 @@ const (
 	NoLogin            = "NoLogin"
 	ConnectionsFailing = "ConnectionsFailing"
 	RepliesDropped     = "RepliesDropped"
+	ClientsWaiting     = "ClientsWaiting"
 )
 
 // Risks that applications do not notice yet.

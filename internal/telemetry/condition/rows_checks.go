@@ -23,6 +23,7 @@ const (
 	MoveStuck            = "MoveStuck"
 	ReshardingUnfinished = "ReshardingUnfinished"
 	BucketSlow           = "BucketSlow"
+	KeyCopyIncomplete    = "KeyCopyIncomplete"
 )
 
 // Their thresholds.
@@ -109,6 +110,21 @@ var checkRows = []Row{
 		},
 		Done:   "`redoubt doctor` no longer warns of it.",
 		ByHand: "Correct the rules of that user, or of `default`, in etcd.",
+	},
+	{
+		Code: KeyCopyIncomplete,
+		Area: AreaStore,
+		Levels: []Level{
+			{Severity: Warning, When: "`redoubt doctor --key-copy FILE` finds that the copy lacks a master key that is in use, for example after a rotation."},
+		},
+		Impact: "Nothing while the machines have the key. If they are all lost, the data that it has encrypted is unreadable.",
+		Advice: "Copy the current key file again. Repeat --key-copy for each cluster that has its own key file.",
+		Steps: []string{
+			"Copy the key file, by default `/var/lib/redoubt-server/master.key`, to a place apart from the servers and the bucket.",
+			"Do the same for each file that a cluster names in `kms_key_arn`.",
+		},
+		Done:   "`redoubt doctor`, with `--key-copy` for each copy, no longer reports it.",
+		ByHand: "Copy each file that `encryption-key` names.",
 	},
 	{
 		Code: ShardNotStarted,

@@ -4,6 +4,7 @@ import "time"
 
 // Faults of logins with tokens.
 const (
+	IssuerKeyUnknown      = "IssuerKeyUnknown"
 	IssuerUnavailable     = "IssuerUnavailable"
 	TokenLoginUnsupported = "TokenLoginUnsupported"
 )
@@ -11,7 +12,25 @@ const (
 // IssuerGrace is how long every attempt to fetch an issuer's keys must have failed.
 const IssuerGrace = time.Minute
 
+// KeyMismatchShown is how long IssuerKeyUnknown lasts after the last login that raised it.
+const KeyMismatchShown = 15 * time.Minute
+
 var loginRows = []Row{
+	{
+		Code: IssuerKeyUnknown,
+		Area: AreaNodes,
+		// Any client can send such a token, so this must never be critical.
+		Levels: []Level{{Severity: Warning, When: "In the last 15 minutes, a node has refused an otherwise valid token, because none of the keys from its issuer's `--keys-file` had signed it."}},
+		Impact: "Open connections continue. If the issuer has rotated its key, every login with a new token fails.",
+		Advice: "Save the issuer's current keys, and run `redoubt issuer update NAME --keys-file FILE`.",
+		Steps: []string{
+			"Run `redoubt issuer ls` for the issuer's name.",
+			"Save its current keys. For Kubernetes, run `kubectl get --raw /openid/v1/jwks > jwks.json`.",
+			"Run `redoubt issuer update NAME --keys-file jwks.json`. With a standby, do that in both regions.",
+			"If the keys have not changed, a client has sent a forged token, or one from another issuer with the same URL. The [audit log](token-logins.md#a-login-is-refused) has its address.",
+		},
+		Done: "the application logs in, and `redoubt status` no longer shows `IssuerKeyUnknown`.",
+	},
 	{
 		Code: IssuerUnavailable,
 		Area: AreaNodes,

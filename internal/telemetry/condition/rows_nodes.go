@@ -133,12 +133,13 @@ var nodeRows = []Row{
 	{
 		Code:   ChangeBlocked,
 		Area:   AreaNodes,
-		Levels: []Level{{Severity: Warning, When: "The control plane cannot continue to create, change, repair or delete a cluster."}},
-		Impact: "An existing cluster normally keeps serving with its former settings. A new one is not available yet.",
+		Levels: []Level{{Severity: Warning, When: "The control plane cannot continue to create, change, repair or delete a cluster, or to give it an endpoint."}},
+		Impact: "An existing cluster normally keeps serving with its former settings. Without an endpoint, its clients get `READONLY` after a failover. A new cluster is not available yet.",
 		Advice: "Fix the cause. `redoubt event ls --resource clusters/{cluster}` shows what the control plane has tried.",
 		Steps: []string{
 			"Run `redoubt cluster show {cluster}` for the reason, and `redoubt event ls --resource clusters/{cluster}` for what the control plane has tried.",
 			"If no server can hold a node, compare its size with `redoubt server ls`. Join a server, or ask for less with `redoubt cluster update {cluster} --node-memory SIZE`.",
+			"If the hosts have no ports left for an endpoint, [free or add some](control-plane.md#endpoints). Then give the cluster's clients the URL from `redoubt cluster connection {cluster}`.",
 			"If a node exits, read `/var/lib/redoubt-server/agent/nodes/NODE/log` on its server. The cause is often an invalid parameter.",
 			"If the status is `create-failed`, the creation does not continue by itself. Fix the cause, run `redoubt cluster delete {cluster} --wait`, and create the cluster again.",
 			"Otherwise wait. An accepted change continues by itself, even if its operation has failed.",

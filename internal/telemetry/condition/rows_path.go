@@ -16,6 +16,9 @@ const (
 	FailuresPerMinute = 30
 	// DroppedReplyShown is for how long one dropped reply is reported.
 	DroppedReplyShown = 10 * time.Minute
+	// LongWait is the wait for a budget that is reported. A throttled write waits less. A client's timeout ends
+	// its wait, so this must be below the 3 s that are a common default.
+	LongWait = 2500 * time.Millisecond
 )
 
 // killStuckPrimary is the last step for a primary that takes no commands.
@@ -162,11 +165,31 @@ var pathRows = []Row{
 		Steps: []string{
 			"Search the named node's log for `closed a client before it had read the reply`. The line has the limit, and the client's user, name and address, and is logged at most once a minute.",
 			"If that client pops jobs, push those that it never received again. The [history of the queue's key](change-data-capture.md#show-the-history-of-a-key) shows what was pushed and popped at that time.",
-			"If the limit is `maxmemory-clients`, the client stopped reading for seconds while the clients' memory was full. " +
+			"If the limit is `maxmemory-clients` or `failover`, the client had stopped reading for a minute, while others waited for its memory or after a planned failover. " +
 				"Look for a paused process or a slow network. If that cannot be avoided, [raise the limit](sizing.md#memory).",
 			"Otherwise the client's unread replies exceeded `client-output-buffer-limit`, or its input `client-query-buffer-limit`. Send shorter pipelines, or raise that limit.",
 			"To keep a job even if its worker fails, take it with `BLMOVE` or `XREADGROUP`, and remove it when it is done.",
 		},
 		Done: "`dropped_write_replies` in the node's `INFO stats` no longer grows. The condition clears " + Span(DroppedReplyShown) + " after the last case, or when the node restarts.",
+	},
+	{
+		Code:   ClientsWaiting,
+		Area:   AreaLimits,
+		Levels: []Level{{Severity: Warning, When: "In about the last minute, a client has waited for " + Span(LongWait) + " or more, because a budget that a node's clients share was used up."}},
+		Impact: "Commands wait before they run, and clients with a short timeout get errors. The wait itself loses no data.",
+		Advice: "Reduce the node's load, or raise the limit of the budget that the message names.",
+		Steps: []string{
+			"Run `redoubt status --cluster {cluster}`. The message ends with the budget's name, which is also the alert's `budget` label. Follow the step for that budget.",
+			"`client_memory`: requests and replies have filled `maxmemory-clients`. Find the clients with a large `tot-mem` in the node's `CLIENT LIST`, and have them read or write large values in parts. " +
+				"Or, if the node has [memory to spare](sizing.md#client-memory), run `redoubt cluster update {cluster} --set maxmemory-clients=SIZE`.",
+			"`write_replies`: unread replies to writes hold half of `maxmemory-clients`. Usually, workers have popped large jobs and are paused. Find them by their large `omem` in `CLIENT LIST`, and resume them. " +
+				"Do not close their connections, because that loses those jobs. If such pauses are normal, raise `maxmemory-clients` as above.",
+			"`stored_replies`: the primary [stores the reply](../reference/connections.md#memory-for-resumption) to a forwarded write until its relay acknowledges it. No setting raises this budget. " +
+				"Check the network between the primary and the relays or sidecars, and their CPU load. Or keep large payloads in keys of their own, and queue only their names.",
+			"`commits`: etcd has stalled, or commits less than the clients write. No setting raises this budget. Follow [CommitsSlow](#commitsslow), or reduce the write load.",
+			"`log_head`: writes outpace the uploads to the bucket, and the log head is close to `head-limit`. Follow [HeadFilling](#headfilling).",
+		},
+		Done:   "`redoubt status` no longer shows `ClientsWaiting` under your usual load. The condition clears about a minute after the last long wait.",
+		ByHand: "Raise `maxmemory-clients` with `CONFIG SET` on all nodes of the shard, and in their configuration.",
 	},
 }

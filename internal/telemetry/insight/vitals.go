@@ -32,8 +32,14 @@ type Vitals struct {
 	// to a write. SinceDroppedWrite is the age of the last. An older node omits both.
 	DroppedWrites     uint64        `json:"dropped_writes,omitempty"`
 	SinceDroppedWrite time.Duration `json:"since_dropped_write_ns,omitempty"`
+	// LongestWaits is, by the name of a budget that clients share, the longest wait for it that still lasts or has
+	// ended in about the last minute. An older node omits it.
+	LongestWaits map[string]time.Duration `json:"longest_waits_ns,omitempty"`
 	// DifferingSlots counts the slots that have not moved away because their copy differed from this node's memory.
 	// SinceMoveMismatch is the age of the last such copy. An older node omits both.
 	DifferingSlots    int           `json:"differing_slots,omitempty"`
 	SinceMoveMismatch time.Duration `json:"since_move_mismatch_ns,omitempty"`
+	// KeyMismatches is, by the URL of an issuer with given keys, the age of the last login whose token none of them had
+	// signed. An older node omits it.
+	KeyMismatches map[string]time.Duration `json:"key_mismatches_ns,omitempty"`
 }

@@ -35,7 +35,7 @@ func (r *round) keepHouse(ctx context.Context) {
 			r.house(ctx, "wal", "rotate-key", shard, "--timeout", "2s")
 		}
 		r.house(ctx, "snapshot", "create", shard, "--name", fmt.Sprintf("s%03d", n), fmt.Sprint("--encrypt-snapshots=", secret))
-		r.house(ctx, "snapshot", "gc", shard, "--log-retention", "0", "--keep-snapshots", fmt.Sprint(snapshotsKept), "--grace", "1m")
+		r.house(ctx, "snapshot", "gc", shard, "--log-retention", "0", "--keep-snapshots", fmt.Sprint(snapshotsKept), "--delete-named", "--grace", "1m")
 	}
 }
 

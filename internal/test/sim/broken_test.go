@@ -4,6 +4,7 @@ package sim
 
 import (
 	"errors"
+	"path"
 	"slices"
 	"testing"
 
@@ -88,13 +89,53 @@ func TestBrokenVariantsAreFound(t *testing.T) {
 	for variant, scenario := range scenes {
 		t.Run(string(variant), func(t *testing.T) {
 			defer broken.Use(variant)()
-			err := stage(t, scenario)
-			if err == nil {
-				t.Fatal("not found by its scenario")
-			}
-			t.Logf("found: %v", err)
+			wantFound(t, stage(t, scenario))
 		})
 	}
+}
+
+// Each property of a wait has a variant, which must be found at every gate where it makes a difference.
+func TestBrokenWaitsAreFound(t *testing.T) {
+	for _, c := range []struct {
+		name     string
+		variant  broken.Variant
+		scenario func(*gateScene) error
+		except   []string
+	}{
+		{"order", broken.UnfairGate, popsInOrder, nil},
+		{"direct", broken.AbandonedRuns, abandonDirectly, nil},
+		{"forwarded", broken.AbandonedRuns, abandonForwarded, nil},
+		// A pop that has not been read has no timeout yet.
+		{"timeouts", broken.HeldPopTimesOut, popsOutwaitTimeouts, []string{"requests"}},
+	} {
+		for _, g := range gates {
+			if slices.Contains(c.except, g.name) {
+				continue
+			}
+			t.Run(path.Join(string(c.variant), c.name, g.name), func(t *testing.T) {
+				defer broken.Use(c.variant)()
+				wantFound(t, stageGate(t, g, c.scenario))
+			})
+		}
+	}
+
+	for _, r := range rushes() {
+		if r.name == "stalled commits" || r.name == "log head" {
+			continue // the next commit or segment lets the whole queue pass, so no order starves a client
+		}
+		t.Run(path.Join(string(broken.UnfairGate), "busy", r.name), func(t *testing.T) {
+			defer broken.Use(broken.UnfairGate)()
+			wantFound(t, r.stage(t))
+		})
+	}
+}
+
+func wantFound(t *testing.T, damage error) {
+	t.Helper()
+	if damage == nil {
+		t.Fatal("not found by its scenario")
+	}
+	t.Logf("found: %.200v", damage)
 }
 
 func TestBrokenResumptionsAreFound(t *testing.T) {

@@ -48,6 +48,9 @@ func checkBusy(jobs *workload.Jobs) error {
 	if jobs.Delivered() < 30 || jobs.Waits() < 100 {
 		return fmt.Errorf("too little has happened: %d jobs were delivered, and clients waited %d times", jobs.Delivered(), jobs.Waits())
 	}
+	if turns, departures, empties := jobs.Checked(); min(turns, departures, empties) == 0 {
+		return fmt.Errorf("too little was checked: %d turns, %d clients that gave up and %d empty replies", turns, departures, empties)
+	}
 	return nil
 }
 
@@ -257,4 +260,85 @@ func TestWaitingRequestsHoldNoMove(t *testing.T) {
 			c.t.Errorf("an attempt was aborted: %s", m.Reason)
 		}
 	})
+}
+
+// The job is too large for the next primary to repeat its reply.
+func TestPlannedFailoverWaitsForAPausedWorker(t *testing.T) {
+	const size = 12 << 20
+	for name, c := range map[string]struct {
+		forwarded bool
+		pause     time.Duration
+		dropped   int
+	}{
+		"at the primary's port": {pause: 20 * time.Second}, "forwarded": {forwarded: true, pause: 20 * time.Second},
+		"for over a minute": {pause: 70 * time.Second, dropped: 1},
+	} {
+		t.Run(name, func(t *testing.T) {
+			bubble.Test(t, func(t *testing.T) {
+				f := startForwarding(t, func(*node.Config) {})
+				_, epoch := primary(t, f.Shard, 0)
+				f.connect().Expect([2]string{fmt.Sprintf(`EVAL "return redis.call('RPUSH', 'jobs', string.rep('j', %d))" 0`, size), ":1"})
+				addr := f.primary.PrimaryAddr
+				if c.forwarded {
+					addr = f.via.PrimaryAddr
+				}
+				worker := commandtest.Dialer{Dial: f.Admin.Network.DialContext, Lifetime: time.Hour}.Talk(t, addr)
+				worker.Send("RPOP jobs")
+				time.Sleep(settle)
+
+				if err := f.Fence.RequestHandover(t.Context(), etcdfence.Handover{To: f.other.ID}); err != nil {
+					t.Fatal(err)
+				}
+				primary(t, f.Shard, epoch)
+				time.Sleep(c.pause)
+				if dropped := infoNumber(t, f.primary, "dropped_write_replies"); dropped != c.dropped {
+					t.Fatalf("%d replies were dropped", dropped)
+				}
+				if c.dropped > 0 {
+					return
+				}
+				if got := worker.Reply(); len(got) != size {
+					t.Errorf("the worker got %.40q", got)
+				}
+				worker.Expect([2]string{"RPUSH jobs next", ":1"})
+			})
+		})
+	}
+}
+
+// A rolling restart stops the former primary right after the failover.
+func TestShutdownWaitsForAPausedWorker(t *testing.T) {
+	const size = 12 << 20
+	for name, c := range map[string]struct{ forwarded, reads bool }{
+		"at the primary's port": {reads: true}, "forwarded": {forwarded: true, reads: true}, "that never reads": {},
+	} {
+		t.Run(name, func(t *testing.T) {
+			bubble.Test(t, func(t *testing.T) {
+				f := startForwarding(t, func(*node.Config) {})
+				f.connect().Expect([2]string{fmt.Sprintf(`EVAL "return redis.call('RPUSH', 'jobs', string.rep('j', %d))" 0`, size), ":1"})
+				addr := f.primary.PrimaryAddr
+				if c.forwarded {
+					addr = f.via.PrimaryAddr
+				}
+				worker := commandtest.Dialer{Dial: f.Admin.Network.DialContext, Lifetime: time.Hour}.Talk(t, addr)
+				worker.Send("RPOP jobs")
+				time.Sleep(settle)
+
+				began, limit := time.Now(), 30*time.Second // after which an agent kills the node
+				var stopping sync.WaitGroup
+				stopping.Go(f.primary.Stop)
+				time.Sleep(15 * time.Second)
+				if c.reads {
+					if got := worker.Reply(); len(got) != size {
+						t.Errorf("the worker got %.40q", got)
+					}
+					limit = 18 * time.Second
+				}
+				stopping.Wait()
+				if took := time.Since(began); took > limit {
+					t.Errorf("the node exited after %v", took)
+				}
+			})
+		})
+	}
 }

@@ -48,6 +48,20 @@
 // and every job that was pushed must be delivered or queued. There, a pop whose connection a fault has closed excuses one job.
 // TestBusyQueueLosesNoJobInFailovers excuses none, because its forwarding node survives.
 //
+// # Waits
+//
+// A command that waits at a gate is served after a bounded number of others, never runs once its client is known to
+// have left, and gets a reply that is right for the moment at which it runs. workload.Jobs checks that under random
+// faults. In addition, gates_test.go has a way to close each gate, and these tests run at all of them:
+//
+//   - TestWaitingCommandsRunInOrder lines up pops at the closed gate.
+//   - TestBusyGatesServeEveryClient keeps one or several gates busy, and bounds the wait of each kind of client.
+//   - TestAbandonedCommandsDoNotRun closes waiting clients, both direct and forwarded ones.
+//   - TestWaitingChangesNoReply holds each blocking pop beyond its timeout, on keys with and without elements.
+//
+// A scenario fails if total_client_waits does not show that its commands have waited. TestBrokenWaitsAreFound runs
+// the scenarios with the variant of each property. A new gate needs an entry in gates and in rushes.
+//
 // # The model test
 //
 // TestOperationsEqualModel mixes a client's commands with reshardings, snapshots, restores, recoveries and failovers.

@@ -65,7 +65,14 @@ func TestDroppedReplyIsReported(t *testing.T) {
 		}
 		expect(1, 0)
 
-		time.Sleep(time.Minute)
+		// It is closed only once another client has waited for a minute.
+		time.Sleep(2 * time.Minute)
+		expect(1, 0)
+		other := direct(t, f.Shard, f.primary)
+		if got := other.Get("GETEX job EX 1000"); len(got) != 500000 {
+			t.Errorf("the other client got %.40q", got)
+		}
+		time.Sleep(55 * time.Second)
 		expect(0, 1)
 		admin.Get("CONFIG RESETSTAT")
 		if v := vitalsOf(t, f.Shard, f.primary); v.DroppedWrites != 1 || v.SinceDroppedWrite < 50*time.Second || v.SinceDroppedWrite > time.Minute {

@@ -19,7 +19,13 @@ import (
 // What a sharded round does besides the faults. In a standalone round, cluster, watch and resharder are nil.
 
 // moveRates are in bytes per second. A move has some ten kilobytes, so the low ones leave writes to catch up with.
-var moveRates = []int64{0, 64 << 10, 16 << 10}
+func (p plan) moveRates() []int64 {
+	if p.tinyBudgets {
+		// Queued jobs can add a megabyte, which must still move within recoverWithin.
+		return []int64{0, 1 << 20, 256 << 10}
+	}
+	return []int64{0, 64 << 10, 16 << 10}
+}
 
 const (
 	// paceMove is the clients' pace while a fault waits for its moment.
@@ -34,7 +40,7 @@ func (r *round) startResharding() {
 	p := r.Process("coordinator", Cluster)
 	r.resharder = resharder.Start(resharder.Options{
 		Coordinator: reshard.Config{Etcd: p.Etcd, Cluster: Cluster, Dialer: p.Network, Sample: 300 * time.Millisecond},
-		Watch:       r.watch, Shards: r.plan.shards, Rates: moveRates, Seed: r.plan.seed, Env: r.env,
+		Watch:       r.watch, Shards: r.plan.shards, Rates: r.plan.moveRates(), Seed: r.plan.seed, Env: r.env,
 		Log: func(format string, args ...any) { r.log.Info(fmt.Sprintf(format, args...)) },
 	})
 }

@@ -77,6 +77,7 @@ func TestAlterThatFailsOnOneShardIsUndoneEverywhere(t *testing.T) {
 				c.run(0, 0, "FT.CREATE few SCHEMA n NUMERIC\nFT.SEARCH few *\nFT.ALTER few SCHEMA ADD t TEXT")
 				c.wantEverywhere("[4000]", anyWords("FT.SEARCH few * LIMIT 0 0")...)
 				c.wantEverywhere("[0]", anyWords("FT.SEARCH few a1x1|b1x1")...)
+				c.want(1-shard, "FT.SEARCH few @t:a1x1", "error OOM The index lacks a field")
 				c.wantOOMInInfo("few")
 			})
 		})

@@ -25,6 +25,17 @@ func TestCoordinatorDecidesTheDialect(t *testing.T) {
 	})
 }
 
+func TestSkipInitialScanLooksAtAllShards(t *testing.T) {
+	withMoves(t, ShardedOptions{Shards: 2, Nodes: 1}, func(c *moveTest) {
+		const create = "FT.CREATE fresh SKIPINITIALSCAN SCHEMA t TAG"
+		c.run(1, 0, "HSET {a}k t x")
+		c.want(0, create, "error ERR SKIPINITIALSCAN cannot leave out existing keys")
+		c.run(1, 0, "DEL {a}k\n"+create+"\nHSET {a}k t x")
+		c.want(0, create, "error Index already exists")
+		c.want(0, "FT.SEARCH fresh * NOCONTENT", "[1 {a}k]")
+	})
+}
+
 func TestPartialResultsOnRequest(t *testing.T) {
 	withMoves(t, ShardedOptions{Shards: 3, Nodes: 1}, func(c *moveTest) {
 		const items, search = 30, "FT.SEARCH items running NOCONTENT "

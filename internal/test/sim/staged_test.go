@@ -28,13 +28,17 @@ var scenes = map[broken.Variant]func(*scene) error{
 	broken.UnawaitedMemory:    busyQueue,
 }
 
-// stagedElsewhere names the test, in a package's broken_test.go, of each variant that shows without a whole node.
+// stagedElsewhere names the test, in a package's broken_test.go, of each variant that needs no scene: it shows
+// without a whole node, or has scenarios of its own.
 var stagedElsewhere = map[broken.Variant]struct{ pkg, test string }{
 	broken.UnorderedAppend:  {"etcdfence", "TestBrokenAppendGuardsFailTheModel"},
 	broken.LeaseFromAnswer:  {"etcdfence", "TestBrokenLeaseFromAnswer"},
 	broken.LeaseIgnored:     {"etcdfence", "TestBrokenLeaseIgnored"},
 	broken.LeaseEndTrusted:  {"etcdfence", "TestBrokenLeaseEndTrusted"},
 	broken.UnboundedHead:    {"etcdfence", "TestBrokenUnboundedHead"},
+	broken.UnfairGate:       {"internal/test/sim", "TestBrokenWaitsAreFound"},
+	broken.AbandonedRuns:    {"internal/test/sim", "TestBrokenWaitsAreFound"},
+	broken.HeldPopTimesOut:  {"internal/test/sim", "TestBrokenWaitsAreFound"},
 	broken.RelativeExpiry:   {"node/command", "TestBrokenRelativeExpiry"},
 	broken.TrimFirst:        {"s3segments", "TestBrokenTrimFirst"},
 	broken.ShortSnapshot:    {"snapshot", "TestBrokenShortSnapshot"},

@@ -24,6 +24,15 @@ func before72(rows []*command.Command) {
 	}
 }
 
+// withoutFixes makes rows declare what every Redis does, where that is unsafe.
+func withoutFixes(rows []*command.Command) {
+	for _, r := range rows {
+		if r.Name == "xreadgroup" { // it changes the group
+			r.KeySpecs[0].Flags = command.KeyRO | command.KeyAccess
+		}
+	}
+}
+
 // in70 are further changes of 7.2, by full name, undone.
 var in70 = map[string]func(*command.Command){
 	"zrank":    arity(3), // without WITHSCORE

@@ -39,6 +39,7 @@ func ChangedIn74(name string) bool {
 func CompareRows(t testenv.TB, addr string, rows []*command.Command) {
 	t.Helper()
 	before72(rows)
+	withoutFixes(rows)
 	table := command.NewTable(rows)
 	about := command.NewTable(command.Introspection(func() *command.Table { return table }))
 	c := Dial(t, addr)

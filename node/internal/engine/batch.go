@@ -64,7 +64,7 @@ func (b Batch) Cork(on bool) {
 
 // End ends the batch, for s, and tells how long it took. The lock is held still.
 func (b Batch) End(s *Session) time.Duration {
-	b.e.Flow.turn = nil
+	b.e.Flow.endBatch()
 	s.lastActive = b.began.Sub(b.e.stats.Started)
 	if s.hears() {
 		s.client.Owe()

@@ -20,6 +20,8 @@ import (
 // serves nobody. The client is woken and asks for its Answer, which it handles like the
 // replies of a batch: that of the term in which the command ran.
 //
+// While a budget is used up, the clients of a key are served in the key's turn, see flowkeys.go.
+//
 // No wait outlasts the node's role or its data. A client that can be forwarded continues its wait
 // on another node, with the remaining timeout, and a cluster client is redirected. Others get -UNBLOCKED and are closed, as in Redis.
 
@@ -39,6 +41,8 @@ type blockedClient struct {
 	wait      command.Wait    // with its own copy of Args, and without Keys
 	more      bool            // run again, the command found nothing again
 	timed     bool            // it waits for a time only
+	late      bool            // its time is up, but one of its keys is held for it, see flowkeys.go
+	timeout   *time.Timer     // ends a wait for keys; may be nil
 	postponed bool            // by CLIENT PAUSE, after a key has woken it
 	term      *term           // in which the wait began; nil: in none
 	retry     *time.Timer     // see retryAt; may be nil
@@ -65,7 +69,7 @@ type Answer struct {
 	// Confirmation follows the reply on a resumable link.
 	Confirmation Confirmation
 	// Charged is what the reply takes of Flow.Memory. The client releases it, once its own account has the reply.
-	Charged int64
+	Charged Charge
 	Wrote   bool // as in Ran
 
 	concluded bool
@@ -99,14 +103,38 @@ func (s *Session) Block(w command.Wait) {
 	if left := time.UnixMilli(w.Until).Sub(e.Clock.At(now)); w.Until > 0 && left < farAway {
 		until, b.timed = now.Add(left), true
 	}
+	if b.timed && len(b.keys) > 0 {
+		// Whether the keys have nothing is known only under the lock, which the client must not wait for once it
+		// may have been served (see Awake).
+		b.timeout = time.AfterFunc(until.Sub(now), func() { s.keysTimeUp(b) })
+		until = time.Time{}
+	}
 	s.client.Sleep(until)
+}
+
+// keysTimeUp ends a wait for keys whose time is up, unless one of them may have something for the client.
+func (s *Session) keysTimeUp(b *blockedClient) {
+	e := s.e
+	e.lock.Lock()
+	defer e.lock.Unlock()
+	if s.blocked != b {
+		return
+	}
+	b.late = true
+	if !b.postponed && !e.Flow.keys.holds(b, e.scripts.slow != nil) {
+		e.tryEnd(b, byTimeout)
+	}
 }
 
 // wake hears that a key has changed.
 func (e *Engine) wake(db int, key []byte) {
 	if q := e.waits.queues[watchKey{db, string(key)}]; q != nil {
 		k := watchKey{db, string(key)}
-		e.waits.touched(k, e.contentOf(k))
+		c := e.contentOf(k)
+		e.waits.touched(k, c)
+		if !q.wakes(c) {
+			e.Flow.keys.noteEmptied(k)
+		}
 	}
 }
 
@@ -121,7 +149,13 @@ func (e *Engine) contentOf(k watchKey) content {
 // serveBlocked runs the commands of clients that the units before it have woken. The
 // lock is held, a batch has begun. The error is that the term is over.
 func (e *Engine) serveBlocked() (served bool, err error) {
-	for _, b := range e.pause.due(e.ctx.Now) {
+	due := e.pause.due(e.ctx.Now)
+	if len(due) == 0 && len(e.waits.ready) == 0 {
+		return false, nil
+	}
+	defer e.Flow.keys.settle()
+
+	for _, b := range due {
 		if b.s.blocked != b {
 			continue
 		}
@@ -130,25 +164,21 @@ func (e *Engine) serveBlocked() (served bool, err error) {
 			for _, k := range b.keys {
 				e.wake(k.db, []byte(k.key))
 			}
+			e.Flow.keys.unsure = append(e.Flow.keys.unsure, b) // they may be empty by now
 			continue
 		}
 		if err = e.runAgain(b); err != nil {
 			return served, err
 		}
 	}
-	if len(e.waits.ready) == 0 {
-		return served, nil
-	}
+
 	// What woke them may have taken its time, and the key may have expired meanwhile.
 	e.ctx.Now = max(e.ctx.Now, e.Clock.Now().UnixMilli())
+	var pass keyPass
 	err = e.waits.serve(e.contentOf, func(w *waiter) error {
 		served = true
-		if !e.Flow.admitBlocked(e.waits.serving, w.client) {
-			return errKeyWaits
-		}
-		return e.runAgain(w.client)
+		return pass.try(&e.Flow, e.waits.serving, w.client, e.runAgain)
 	})
-	e.Flow.sweep()
 	return served, err
 }
 
@@ -191,9 +221,13 @@ func (e *Engine) runAgain(b *blockedClient) error {
 		return err
 	case b.more:
 		e.sendPushes()
+		if b.late {
+			e.end(b, byTimeout)
+		}
 		return nil
 	}
 	a.Seq, a.Wrote = seq, e.admission.granted() && !e.unit.Empty()
+	e.Flow.noteReply(s, b.cmd, b.wait.Args, out.Len())
 	e.resolve(b, a)
 	e.sendPushes()
 	return nil
@@ -220,8 +254,7 @@ func (e *Engine) resolve(b *blockedClient, a *Answer) {
 		a.conclude(b.s, false)
 	}
 	// One push can serve many clients before any of their goroutines has run.
-	a.Charged = e.Flow.charge(int64(max(cap(a.out.B), a.out.Len())))
-	b.s.noteReply(a.out.Len())
+	a.Charged = e.Flow.charge(a.out.Memory(), a.Wrote)
 	b.over, b.answer = true, a
 	if b.s.hears() {
 		b.s.client.Owe()
@@ -247,7 +280,11 @@ func (e *Engine) retryWait(b *blockedClient) {
 // unblock takes b out of the table.
 func (e *Engine) unblock(b *blockedClient) {
 	e.waits.remove(&b.waiter)
+	e.Flow.keys.noteLeft(b)
 	e.retryAt(b, 0)
+	if b.timeout != nil {
+		b.timeout.Stop()
+	}
 	if b.cancel != nil {
 		b.cancel()
 	}
@@ -319,6 +356,7 @@ func (e *Engine) unblockAll() {
 		e.tryEnd(w.client, byRole)
 	}
 	e.waits = newWaitTable()
+	e.Flow.keys.clear()
 	e.pause.woken = nil
 	e.pause.wake()
 }
@@ -342,6 +380,10 @@ func (s *Session) Awake(why Waking) (a *Answer, over bool) {
 	b := s.waited
 	b.mu.Lock()
 	a = b.answer
+	if why == Late && a == nil && len(b.keys) > 0 { // keysTimeUp decides that
+		s.client.Sleep(time.Time{}) // under mu, so that it cannot undo the wake-up for an answer
+		why = Woken
+	}
 	b.over = b.over || why != Woken
 	b.mu.Unlock()
 	if a == nil {
@@ -393,6 +435,6 @@ func (s *Session) StopWaiting() {
 	}
 	if a, _ := s.Awake(Leaving); a != nil {
 		a.Answered() // to nobody
-		s.e.Flow.charge(-a.Charged)
+		s.e.Flow.Release(a.Charged)
 	}
 }

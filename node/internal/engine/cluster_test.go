@@ -168,6 +168,8 @@ func TestEachPortKeepsItsMode(t *testing.T) {
 		`EVAL "#!lua flags=no-cluster\nreturn redis.call('mget','a','b')" 0`, "[1 2]")
 	says(t, c, "MGET a b", "-CROSSSLOT Keys in request don't hash to the same slot", "GET a", "1", "ASKING", "+OK",
 		"GEORADIUS a 1 1 1 km STORE a STORE b", "-CROSSSLOT Keys in request don't hash to the same slot", // Redis checks the first and writes the last
+		"SORT {by}a STORE by STORE b", "-CROSSSLOT Keys in request don't hash to the same slot",
+		"XREADGROUP GROUP g c GROUP STREAMS {STREAMS} STREAMS a b > >", "-CROSSSLOT Keys in request don't hash to the same slot",
 		"MOVE a 3", ":1", "SELECT 3", "+OK", "COPY a {a}2 DB 4", ":1", "CLUSTER COUNTKEYSINSLOT 15495", ":1", "CLUSTER GETKEYSINSLOT 15495 9", "[a]",
 		"CLUSTER SLOT-STATS ORDERBY key-count LIMIT 1", "[[:15495 [key-count :2]]]", "SWAPDB 1 2", "-ERR SWAPDB is not allowed in cluster mode",
 		"CLUSTER SETSLOT 1 STABLE", "-ERR CLUSTER SETSLOT: slots are assigned and moved by `redoubt reshard`")

@@ -12,7 +12,7 @@ import (
 // leave. ErrLost: the term ended first.
 func (s *Session) Do(ctx context.Context, args ...string) ([]byte, error) {
 	e := s.e
-	if err := e.WaitRoom(ctx); err != nil {
+	if err := e.Flow.AwaitLog(ctx); err != nil {
 		return nil, err
 	}
 	raw := make([][]byte, len(args))

@@ -11,7 +11,7 @@
 //	resumable, resumables, resumetoken, resumereferences   forwarded connections that survive a crash
 //	lock, batch            who executes next; what runs under one hold of the lock
 //	run, permit, route     what may run, and what comes of it
-//	flow                   what has to wait for a budget
+//	flow, flowneeds, flowscripts, flowkeys   what has to wait for a budget, for which, and blocked clients among those
 //	requestlimit, replylimit, replysize   what can never fit
 //	slots                  what clients lose when a slot leaves the shard
 //	call                   a command, perhaps inside of another

@@ -99,7 +99,7 @@ func (e *Engine) EvictLoop(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		}
-		if e.WaitRoom(ctx) == nil {
+		if e.Flow.AwaitLog(ctx) == nil {
 			e.evictAside(time.Now())
 		}
 	}

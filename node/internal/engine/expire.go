@@ -71,7 +71,7 @@ type expiryRound struct {
 func (e *Engine) ExpireLoop(ctx context.Context) {
 	e.Activity.Note() // the first round finds out when the next is needed
 	for e.Activity.Sleep(ctx, expireEvery) == nil {
-		for previous := time.Now(); e.WaitRoom(ctx) == nil && e.expiry.inBackground(e, previous); {
+		for previous := time.Now(); e.Flow.AwaitLog(ctx) == nil && e.expiry.inBackground(e, previous); {
 			previous = time.Now()
 			if backoff.Sleep(ctx, expirePause) != nil {
 				return

@@ -102,6 +102,12 @@ func (k replyKinds) tight(cmd *command.Command, args [][]byte) bool {
 	return kind == replyEnd || kind == replyElement && cmd.Categories&(command.CatHash|command.CatList) == 0
 }
 
+// alwaysTight reports whether the size of a command's reply is always known well enough, whatever its options.
+func (k replyKinds) alwaysTight(cmd *command.Command) bool {
+	kind := k[cmd.Number()]
+	return kind == replyShort || kind == replyOld || (kind != replyPop && k.tight(cmd, nil))
+}
+
 // restMayExceed reports whether the replies to a transaction's commands, from the index next on, may take more than room.
 func (k replyKinds) restMayExceed(s *Session, tx *transaction, next int, room int64) bool {
 	unknown := false
@@ -168,7 +174,10 @@ func (k replyKinds) bound(s *Session, cmd *command.Command, args [][]byte, queue
 		switch size += int64(len(args[key.Index])); {
 		case !found:
 		case kind == replyEnd && queued == 0:
-			size += endBound(ref, room/4)
+			size += endBound(ref, room/4, popsFront(cmd, args))
+			if ref.ExpireAt() == keyspace.NoExpire {
+				return fixed + size // the first key that exists is the one that is popped
+			}
 		case kind == replyEnd, kind == replyElement:
 			size += ref.MemoryUsed()
 		case ref.Type() == keyspace.TypeStream:
@@ -183,21 +192,33 @@ func (k replyKinds) bound(s *Session, cmd *command.Command, args [][]byte, queue
 	return fixed + size
 }
 
-// endBound bounds the first and the last element of a value. It does not look at those of a value below enough bytes.
-func endBound(ref keyspace.Ref, enough int64) int64 {
+// popsFront reports whether a command of the kind replyEnd takes the first element, rather than the last.
+func popsFront(cmd *command.Command, args [][]byte) bool {
+	switch cmd.Name {
+	case "lpop", "blpop", "zpopmin", "bzpopmin":
+		return true
+	case "lmove", "blmove":
+		return command.EqualFold(args[3], "LEFT")
+	}
+	return false
+}
+
+// endBound bounds the first or the last element of a value. It does not look at those of a value below enough bytes.
+func endBound(ref keyspace.Ref, enough int64, front bool) int64 {
 	size := ref.MemoryUsed()
 	switch {
 	case size < enough:
 	case ref.Type() == keyspace.TypeList:
-		front, back := ref.List().Iterate(true), ref.List().Iterate(false)
-		first, _ := front.Next()
-		last, _ := back.Next()
-		return int64(max(len(first), len(last)))
+		elements := ref.List().Iterate(front)
+		element, _ := elements.Next()
+		return int64(len(element))
 	case ref.Type() == keyspace.TypeZSet:
-		z := ref.ZSet()
-		first, _ := z.At(0)
-		last, _ := z.At(z.Len() - 1)
-		return int64(max(len(first), len(last)))
+		z, rank := ref.ZSet(), 0
+		if !front {
+			rank = z.Len() - 1
+		}
+		member, _ := z.At(rank)
+		return int64(len(member))
 	}
 	return size
 }

@@ -35,6 +35,29 @@ func TestSmallRepliesOfALongQueueNeedNoSavepoint(t *testing.T) {
 	}
 }
 
+func TestPopIsBoundedByTheElementThatItTakes(t *testing.T) {
+	e := New(Config{})
+	s := e.NewSession(1, Peer{}, nil)
+	for _, key := range []string{"smallFirst", "largeFirst", "expiring"} {
+		queue := e.ks.NewList()
+		queue.Push(false, []byte("small"))
+		queue.Push(key == "largeFirst", make([]byte, 100_000))
+		e.ks.DB(0).SetObject([]byte(key), queue)
+	}
+	e.ks.DB(0).SetExpire([]byte("expiring"), 1)
+
+	for request, small := range map[string]bool{
+		"LPOP smallFirst": true, "RPOP smallFirst": false, "LPOP largeFirst": false, "RPOP largeFirst": true,
+		"BLPOP none smallFirst largeFirst 0": true, "BRPOP none smallFirst largeFirst 0": false, "BLPOP expiring largeFirst 0": false,
+		"LMOVE smallFirst largeFirst left LEFT": true, "BLMOVE smallFirst none RIGHT LEFT 0": false, "RPOPLPUSH largeFirst none": true,
+	} {
+		args := bytes.Fields([]byte(request))
+		if cmd, _ := e.table.Lookup(args); e.replyKinds.within(s, cmd, args, 10_000) != small {
+			t.Errorf("%s: want %v", request, small)
+		}
+	}
+}
+
 func TestReplyRoom(t *testing.T) {
 	const m = 1 << 20
 	for _, c := range []struct {

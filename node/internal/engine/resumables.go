@@ -58,7 +58,7 @@ type resumeEnv struct {
 
 func newResumables(e *Engine, budget int) Resumables {
 	holders := replyset.NewHolders(cmp.Or(budget, replyset.DefaultBudget))
-	gate := &flow.Gate{Open: func(int64) bool { return !holders.Full() }}
+	gate := &flow.Gate{State: func(flow.Claim) flow.State { return flow.OpenIf(!holders.Full()) }}
 	return Resumables{holders: holders, gate: gate, env: resumeEnv{
 		lock: &e.lock, betweenScripts: e, key: e.LoginKey, unit: &e.unit,
 		role: e.Role, executed: e.Executed, logState: e.logState, internalUnit: e.internalUnit,

@@ -8,6 +8,7 @@ import (
 	"github.com/redoubtdb/redoubt/node/internal/auth/users"
 	"github.com/redoubtdb/redoubt/node/internal/cluster/routing"
 	"github.com/redoubtdb/redoubt/node/internal/engine/bulk"
+	"github.com/redoubtdb/redoubt/node/internal/flow"
 	"github.com/redoubtdb/redoubt/node/resp"
 )
 
@@ -120,6 +121,9 @@ func (e *Engine) Run(s *Session, out *resp.Writer, args [][]byte) (Ran, error) {
 	switch {
 	case err == errForward:
 		return Ran{Outcome: Forward}, nil
+	case e.admission.refusal != nil && !e.Flow.admitRefusal(s):
+		ran.Outcome, ran.AtGate = Postponed, true
+		return ran, nil
 	case err != nil:
 		e.refuse(s, out, cmd, err)
 	case e.paused(s, cmd, args):
@@ -146,7 +150,7 @@ func (e *Engine) Run(s *Session, out *resp.Writer, args [][]byte) (Ran, error) {
 	default:
 		e.invokeAlone(s, out, cmd, args)
 	}
-	s.noteReply(out.Len() - before)
+	e.Flow.noteReply(s, cmd, args, out.Len()-before)
 	if e.ctx.Deferred {
 		e.Flow.endDeferredPop(s)
 	}
@@ -182,7 +186,13 @@ func (e *Engine) Run(s *Session, out *resp.Writer, args [][]byte) (Ran, error) {
 		e.pause.changed = false
 		e.ctx.Mode = e.mode()
 	}
+	var unweighed Charge
+	if len(e.waits.ready) > 0 && out.Len() > flow.SmallReplies {
+		// The client's account gets these replies only after the batch, but the gates need them now.
+		unweighed = e.Flow.charge(out.Memory(), ran.Wrote)
+	}
 	served, err := e.serveBlocked()
+	e.Flow.Release(unweighed)
 	if err != nil {
 		return ran, fmt.Errorf("%w: %w", ErrLost, err)
 	}

@@ -130,6 +130,7 @@ func (c searchClient) Suspend(x *command.Ctx, cancel func()) *searchcmd.Wait {
 		}
 		e.Limits.refuseOversized(w.Out)
 		e.stats.Took(e.stats.Count(cmd, w.Out.B), cmd, w.Args, took, e.Clock.Now().UnixMilli(), s.peer.Addr, s.name)
+		s.noteSize(cmd, w.Out.Len())
 		e.resolve(b, &Answer{out: w.Out, Seq: seq})
 	}
 	return w

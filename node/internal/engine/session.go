@@ -118,7 +118,7 @@ type Session struct {
 	slowed           bool        // the command that is next is a login that has waited
 	redirectTarget   bool        // another client has named it in CLIENT TRACKING REDIRECT
 	overrun          bool        // see SetOverrun
-	largeReplies     uint8       // a bit for each of the last replies, see noteReply
+	largeReplies     sizeHistory // see noteSize
 	affinity         Affinity
 	followsRedirects bool // CLIENT CAPA redirect, which RESET keeps
 	aside            bool // its command runs without the lock, see Engine.Aside

@@ -1,10 +1,10 @@
 package engine
 
 import (
-	"context"
 	"time"
 
 	"github.com/redoubtdb/redoubt/node/command"
+	"github.com/redoubtdb/redoubt/node/internal/flow"
 	"github.com/redoubtdb/redoubt/wal"
 )
 
@@ -47,14 +47,11 @@ func (s *Standby) Committed() uint64 { return s.AppliedSeq() }
 // Stalled implements Term.
 func (s *Standby) Stalled() bool { return false }
 
-// Full implements Term.
-func (s *Standby) Full() bool { return false }
+// QueueState implements Term.
+func (s *Standby) QueueState() flow.State { return flow.WideOpen }
 
-// WaitRoom implements Term.
-func (s *Standby) WaitRoom(context.Context, time.Time) error { return nil }
-
-// Overdue implements Term.
-func (s *Standby) Overdue(time.Time) bool { return false }
+// HeadState implements Term.
+func (s *Standby) HeadState(time.Time) flow.State { return flow.WideOpen }
 
 // readOnly reports whether the term is a Standby. t may be nil.
 func (t *term) readOnly() bool { return t != nil && t.standby }

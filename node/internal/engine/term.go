@@ -6,6 +6,7 @@ import (
 
 	"github.com/redoubtdb/redoubt/internal/base/broken"
 	"github.com/redoubtdb/redoubt/node/command"
+	"github.com/redoubtdb/redoubt/node/internal/flow"
 	"github.com/redoubtdb/redoubt/wal"
 )
 
@@ -26,16 +27,13 @@ type Term interface {
 	Abort(why error)
 	// Committed is the last entry that is durable.
 	Committed() uint64
-	// Stalled reports whether entries have waited unusually long without any commit. Flow.Pops must be signalled
+	// Stalled reports whether entries have waited unusually long without any commit. Flow.Committed must be called
 	// after each commit.
 	Stalled() bool
-	// Full tells whether so much waits to be committed or sealed that nothing which may add to it is to run
-	// before WaitRoom has returned.
-	Full() bool
-	// Overdue reports whether a command that has waited since some time runs although the term is Full.
-	Overdue(since time.Time) bool
-	// WaitRoom blocks a command that has waited since some time.
-	WaitRoom(ctx context.Context, since time.Time) error
+	// QueueState is the room for writes that wait for their commit.
+	QueueState() flow.State
+	// HeadState is the room in the log head for a write that has waited since some time; zero: it has not waited.
+	HeadState(since time.Time) flow.State
 }
 
 // term is what the engine keeps of a Term.
@@ -54,6 +52,11 @@ type term struct {
 
 // active reports whether the term accepts further units. t may be nil.
 func (t *term) active() bool { return t != nil && !t.leaving && !t.tainted }
+
+// Full reports whether so much waits to be committed or sealed that a new write would have to wait.
+func (t *term) Full() bool {
+	return t.QueueState() == flow.Closed || t.HeadState(time.Time{}) == flow.Closed
+}
 
 // tail returns the commit that a push has to wait for. If t is nil, there is none.
 func (t *term) tail() (seq, generation uint64) {
@@ -157,10 +160,6 @@ func (e *Engine) mode() command.Mode {
 	}
 	return command.Replica
 }
-
-// WaitRoom blocks while the term is Full, or for a part of that. It returns an error
-// only when ctx ends. The lock is not held.
-func (e *Engine) WaitRoom(ctx context.Context) error { return new(Turn).Wait(ctx, e) }
 
 // WaitForAll makes the unit's replies wait for everything executed so far.
 func (e *Engine) WaitForAll() {

@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"github.com/redoubtdb/redoubt/node/acl"
 	"github.com/redoubtdb/redoubt/node/command"
 	"github.com/redoubtdb/redoubt/node/internal/pubsub/tracking"
 )
@@ -45,6 +46,7 @@ type trackingClient struct{ recipient }
 func (s *Session) trackingClient() trackingClient { return trackingClient{recipient{s}} }
 
 func (c trackingClient) ID() int64                   { return c.s.id }
+func (c trackingClient) User() *acl.User             { return c.s.user() }
 func (c trackingClient) Subscribed() bool            { return c.s.Subscribed() }
 func (c trackingClient) Closing() bool               { return c.s.leaves() }
 func (c trackingClient) State() *tracking.State      { return c.s.tracking }

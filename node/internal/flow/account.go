@@ -1,16 +1,34 @@
 package flow
 
-import "sync/atomic"
+import (
+	"slices"
+	"sync"
+	"sync/atomic"
+)
+
+// SmallReplies is how many bytes of a connection's replies are too few to count toward the share of writes.
+const SmallReplies = 4 << 10
 
 // Account is one connection's part of a Budget. Its methods are safe for concurrent use, except that one goroutine at
-// a time calls Weigh and Reserve.
+// a time calls Weigh, Adopt, HandOver and Reserve.
 type Account struct {
 	budget *Budget
 
 	input    atomic.Int64 // requests, open transactions and other state
 	making   atomic.Int64 // the buffer of the replies that are being made
 	unsent   atomic.Int64
-	draining atomic.Pointer[Ticket] // waits at Pipelines; nil: none does
+	draining atomic.Pointer[drain] // nil: no ticket waits for the client to read
+
+	makesWrite, sendsWrite atomic.Bool
+
+	owedMu sync.Mutex   // for changes of owed
+	owed   atomic.Int64 // see Owed
+}
+
+// drain is a place in a queue that its ticket needs only while the connection has over so many unsent bytes.
+type drain struct {
+	*place
+	unsent int64
 }
 
 // Open makes a a part of b, until Close.
@@ -24,6 +42,7 @@ func (a *Account) Close() {
 	a.EndOverdraft()
 	a.Weigh(0, 0)
 	a.AddUnsent(-a.unsent.Load())
+	a.settle()
 	a.budget.accounts.Add(-1)
 }
 
@@ -59,48 +78,119 @@ func (a *Account) Weigh(input, making int64) {
 	if n := moreInput + moreMaking; n != 0 {
 		b.add(n)
 	}
+	if moreMaking != 0 {
+		a.settle()
+	}
+}
+
+// Adopt makes a reply that was charged with Budget.AddReplies a part of the replies that are being made. The budget
+// does not change, so the reply never counts twice.
+func (a *Account) Adopt(n int64) { a.making.Add(n) }
+
+// HandOver is AddUnsent for replies that were being made. Until the next Weigh, they no longer count as those.
+func (a *Account) HandOver(n int64) {
+	moved := min(n, a.making.Load())
+	a.owedMu.Lock() // settle must not see the reply in both places, or in neither
+	a.making.Add(-moved)
+	a.unsent.Add(moved)
+	a.owedMu.Unlock()
+	a.AddUnsent(n - moved)
 }
 
 // AddUnsent charges replies that wait for a commit or for the client, or with a negative n releases them.
 func (a *Account) AddUnsent(n int64) {
 	unsent := a.unsent.Add(n)
 	a.budget.AddReplies(n)
-	if t := a.draining.Load(); t != nil && unsent <= a.budget.pipelineLimit() {
-		a.wakeDrained(t)
+	a.settle()
+	if d := a.draining.Load(); d != nil && unsent <= d.unsent {
+		a.wakeDrained(d)
 	}
 	if o := a.overdraft(); o != nil && o.repaid.Load() {
 		a.repay(o)
 	}
 }
 
-// wakeDrained wakes t out of turn, if it still waits for the connection's replies to be read.
-func (a *Account) wakeDrained(t *Ticket) {
-	g := &a.budget.Pipelines
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	if a.draining.CompareAndSwap(t, nil) && t.gate.Load() == g {
-		t.Wake()
+// MakesWrite says whether the replies that are being made include a large one to a write.
+func (a *Account) MakesWrite(yes bool) { a.setFlag(&a.makesWrite, yes) }
+
+// SendsWrite says whether the reply to a write is a part of, or behind, large unsent replies.
+func (a *Account) SendsWrite(yes bool) { a.setFlag(&a.sendsWrite, yes) }
+
+func (a *Account) setFlag(flag *atomic.Bool, value bool) {
+	if flag.Load() != value {
+		flag.Store(value)
+		a.settle()
 	}
 }
 
-// Room is what the connection's unsent replies leave of its allowance. It may be negative.
-func (a *Account) Room() int64 { return a.budget.Allowance() - a.unsent.Load() }
+// Owed is what the connection counts toward the share of writes: all of its replies while MakesWrite or SendsWrite
+// holds, because only closing it could free any of them.
+func (a *Account) Owed() int64 { return a.owed.Load() }
 
-// OverShare reports whether the connection's own unsent replies can be the reason why it waits.
+func (a *Account) owes() bool { return a.makesWrite.Load() || a.sendsWrite.Load() }
+
+// settle brings Owed up to date.
+func (a *Account) settle() {
+	if !a.owes() && a.owed.Load() == 0 {
+		return
+	}
+	a.owedMu.Lock()
+	defer a.owedMu.Unlock()
+
+	// A concurrent call may have taken the shortcut above before it could see the new value, so repeat until it stays.
+	for {
+		var owed int64
+		if a.owes() {
+			owed = a.making.Load() + a.unsent.Load()
+		}
+		before := a.owed.Swap(owed)
+		if owed == before {
+			return
+		}
+		a.budget.AddOwed(owed - before)
+	}
+}
+
+// WakeWhenDrained is for a ticket that has just been refused, perhaps because of the connection's earlier replies. It
+// wakes it out of its turn once the client has read so much that its command may not need that gate any more.
+func (a *Account) WakeWhenDrained(t *Ticket) {
+	b := a.budget
+	gates := []*Gate{&b.Pipelines, &b.Writes.Main, &b.Writes.Light, &b.Commands.Main, &b.Commands.Light}
+	i := slices.IndexFunc(gates, t.WaitsAt)
+	if i < 0 {
+		return
+	}
+
+	d := &drain{place: t.placeAt(gates[i])}
+	if d.gate == &b.Pipelines {
+		d.unsent = b.pipelineLimit()
+	}
+	a.draining.Store(d)
+	if a.unsent.Load() <= d.unsent { // the client has read meanwhile, and may have found no ticket to wake
+		a.wakeDrained(d)
+	}
+}
+
+// WaitsBehindItself reports whether the connection's own ticket waits at Budget.Writes while it has unread replies.
+func (a *Account) WaitsBehindItself() bool {
+	d, writes := a.draining.Load(), &a.budget.Writes
+	if d == nil || d.ticket.Shared || (d.gate != &writes.Main && d.gate != &writes.Light) {
+		return false
+	}
+	d.gate.mu.Lock()
+	defer d.gate.mu.Unlock()
+	return d.queued
+}
+
+func (a *Account) wakeDrained(d *drain) {
+	if a.draining.CompareAndSwap(d, nil) {
+		d.gate.wakeOutOfTurn(d.place)
+	}
+}
+
+// OverShare reports whether the connection has its share of unsent replies. While the budget is tight, it then waits
+// at Budget.Pipelines until the client has read them, or until no other connection wants the memory.
 func (a *Account) OverShare() bool { return a.unsent.Load() > a.budget.pipelineLimit() }
-
-// PassShare reports whether the connection may ask for more replies. If it has its share while the budget is tight,
-// t waits until the client has read them, or until no other connection wants the memory.
-func (a *Account) PassShare(t *Ticket) bool {
-	if !a.OverShare() || a.budget.Pipelines.Pass(t) {
-		return true
-	}
-	a.draining.Store(t)
-	if !a.OverShare() { // the client has read meanwhile, and may have found no ticket to wake
-		a.wakeDrained(t)
-	}
-	return false
-}
 
 // Reserve adds n bytes to the connection's input, or has t wait for them. The next Weigh must include them.
 // If they do not fit, one connection at a time gets them anyway, so that half-read requests cannot block each other.
@@ -124,7 +214,7 @@ func (a *Account) Reserve(t *Ticket, n int64) bool {
 		t.StepAside()
 		t.Need = n
 	}
-	return b.Requests.pass(t, take)
+	return t.pass([]*Gate{&b.Requests}, take)
 }
 
 // Overdrawn reports whether this is the connection that may exceed the budget.
@@ -141,7 +231,7 @@ func (a *Account) overdraft() *overdraft {
 // another could add a reply to a full budget.
 func (a *Account) repay(o *overdraft) {
 	o.repaid.Store(true)
-	if a.Room() > 0 {
+	if a.unsent.Load() < a.budget.Allowance() {
 		a.EndOverdraft()
 	}
 }
@@ -154,6 +244,13 @@ func (a *Account) Finished(state int64) {
 	o := a.overdraft()
 	if o != nil && (state <= b.Allowance() || b.total.Load()-b.replies.Load() < b.limit()) {
 		a.repay(o)
+	}
+}
+
+// EndRepaidOverdraft is EndOverdraft if only replies are left of it.
+func (a *Account) EndRepaidOverdraft() {
+	if o := a.overdraft(); o != nil && o.repaid.Load() {
+		a.EndOverdraft()
 	}
 }
 

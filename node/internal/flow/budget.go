@@ -9,7 +9,9 @@ const (
 	replyShare = 4
 	// allowanceShare is the sum of all allowances, for requests and again for replies.
 	allowanceShare = 8
-	// lightShare is by how much commands at Budget.Light may exceed the limit.
+	// writeShare is what unread replies to writes may take. Their clients are rarely evicted, so readers need the rest.
+	writeShare = 2
+	// lightShare is by how much commands in a light lane may exceed the limit, and overtake others.
 	lightShare = 8
 	// pipelineShare is what one connection may leave unsent before it yields to others.
 	pipelineShare = 16
@@ -28,10 +30,9 @@ const (
 // Budget is the memory of all clients of a node. See the package comment for its rules.
 type Budget struct {
 	// Commands is where a command waits for room for its reply.
-	Commands Gate
-	// Light replaces it for a command whose reply has no useful bound, but is probably small. It closes a little
-	// later, so that scripts do not queue behind thousands of large reads.
-	Light Gate
+	Commands Lanes
+	// Writes is where it waits before that, if it may add to the unread replies to writes.
+	Writes Lanes
 	// Pipelines is where a connection waits that has its share of unsent replies.
 	Pipelines Gate
 	// Requests is where a connection waits for room for its input.
@@ -44,6 +45,8 @@ type Budget struct {
 	replies  atomic.Int64 // part of total
 	pushes   atomic.Int64 // part of replies
 	excused  atomic.Int64 // part of replies, see Excuse
+	owed     atomic.Int64 // part of replies, see Account.Owed
+	paused   atomic.Int64 // part of owed, see Excuse
 	accounts atomic.Int64
 
 	overdrawn atomic.Pointer[overdraft] // nil: no connection is
@@ -57,14 +60,40 @@ type overdraft struct {
 }
 
 // NewBudget returns an unused budget. limit returns its size in bytes, or 0 for no limit. strained is called whenever
-// memory is taken beyond the limit, and must not block.
+// memory is taken beyond the limit or the share of writes, and must not block.
 func NewBudget(limit func() int64, strained func()) *Budget {
 	b := &Budget{limit: limit, strained: strained}
-	b.Commands.Open = func(int64) bool { return b.repliesFit(b.excused.Load()) }
-	b.Light.Open = func(int64) bool { return b.repliesFit(b.excused.Load() + b.limit()/lightShare) }
-	b.Pipelines.Open = func(int64) bool { return b.commandsWaiting() == 0 && b.repliesFit(0) }
-	b.Requests.Open = func(need int64) bool { return b.fits(need) || b.overdrawn.Load() == nil }
+	overtaking := func() int64 { return b.limit() / lightShare }
+	b.Commands.init(
+		func() State { return b.replyState(0) },
+		func() State { return b.replyState(overtaking()) },
+		overtaking)
+	b.Writes.init(
+		func() State { return b.writeState(b.limit() / writeShare) },
+		func() State { return b.writeState(b.limit()) },
+		overtaking)
+
+	b.Pipelines.personal = true
+	b.Pipelines.State = func(Claim) State { return OpenIf(b.Commands.Waiting() == 0 && b.repliesFit(0)) }
+	b.Requests.State = func(c Claim) State { return OpenIf(b.fits(c.Need) || b.overdrawn.Load() == nil) }
 	return b
+}
+
+// replyState is the state of a gate for replies that may exceed the limit by so many bytes.
+func (b *Budget) replyState(beyond int64) State {
+	if b.Loose(0) {
+		return WideOpen
+	}
+	return OpenIf(b.repliesFit(b.excused.Load() + beyond))
+}
+
+// writeState is the state of a gate for replies to writes, of which so many bytes may be unread.
+func (b *Budget) writeState(share int64) State {
+	owed := b.owed.Load()
+	if share == 0 || owed < b.limit()/writeShare/2 {
+		return WideOpen
+	}
+	return OpenIf(owed < share)
 }
 
 // fits reports whether n more bytes are within the limit.
@@ -75,17 +104,24 @@ func (b *Budget) fits(n int64) bool {
 
 // repliesFit reports whether another reply may be made, if so many bytes of replies do not count.
 func (b *Budget) repliesFit(excused int64) bool {
-	return b.fits(-excused) || b.replies.Load()-excused < b.limit()/replyShare
+	paused := min(b.paused.Load(), b.owed.Load())
+	return b.fits(-excused) || b.replies.Load()-excused-paused < b.limit()/replyShare
 }
 
-// Tight reports whether a command may have to wait. While half of the budget is free, newcomers overtake the queue.
-// Otherwise clients that return at once would keep it alive, and all would pay for waking each other.
+// Loose reports whether half of the budget would be free with n more bytes.
+func (b *Budget) Loose(n int64) bool {
+	limit := b.limit()
+	return limit == 0 || b.total.Load()+n < limit/2
+}
+
+// Tight reports whether a command may have to wait at Commands.
 func (b *Budget) Tight() bool {
 	limit, total := b.limit(), b.total.Load()
-	return limit > 0 && (total >= limit || total >= limit/2 && b.commandsWaiting() > 0)
+	return limit > 0 && (total >= limit || (total >= limit/2 && b.Commands.Waiting() > 0))
 }
 
-func (b *Budget) commandsWaiting() int { return b.Commands.Waiting() + b.Light.Waiting() }
+// Strained reports whether stalled clients may be in the way of others.
+func (b *Budget) Strained() bool { return b.Tight() || b.Waiting() > 0 || !b.Writes.Main.Clear() }
 
 // Total is the memory of all clients, in bytes.
 func (b *Budget) Total() int64 { return b.total.Load() }
@@ -95,7 +131,7 @@ func (b *Budget) Replies() int64 { return b.replies.Load() }
 
 // Waiting is the number of tickets at the budget's gates.
 func (b *Budget) Waiting() int {
-	return b.commandsWaiting() + b.Pipelines.Waiting() + b.Requests.Waiting()
+	return b.Commands.Waiting() + b.Writes.Waiting() + b.Pipelines.Waiting() + b.Requests.Waiting()
 }
 
 // Allowance is what each connection may hold without waiting, of requests and again of replies.
@@ -106,6 +142,15 @@ func (b *Budget) Allowance() int64 {
 // pipelineLimit is a connection's share of unsent replies.
 func (b *Budget) pipelineLimit() int64 {
 	return max(min(b.limit()/pipelineShare, maxPipelineShare), b.Allowance())
+}
+
+// BatchReplies is how many bytes of replies a connection may make before it calls Account.Weigh, which shows them to
+// the gates.
+func (b *Budget) BatchReplies() int64 {
+	if b.limit() == 0 {
+		return maxPipelineShare
+	}
+	return b.pipelineLimit()
 }
 
 // PushesFit reports whether a small command may cause more messages without waiting.
@@ -120,8 +165,25 @@ func (b *Budget) AddReplies(n int64) {
 	b.add(n)
 }
 
-// Excuse lets others run although so many bytes of replies are stuck, because their clients must not be evicted.
-func (b *Budget) Excuse(replies int64) { b.excused.Store(replies) }
+// AddOwed notes how many bytes of those replies are to writes.
+func (b *Budget) AddOwed(n int64) {
+	b.owed.Add(n)
+	if n < 0 {
+		b.Writes.signal()
+	} else if !b.Writes.Main.Clear() {
+		b.strained()
+	}
+}
+
+// Excuse lets others run although replies are stuck at clients that are not evicted.
+func (b *Budget) Excuse(s Stuck) {
+	b.excused.Store(s.Protected)
+	b.paused.Store(s.Owed)
+	if s.Owed >= b.limit()/writeShare {
+		// These alone keep the main lane closed, so it gains nothing if the light one yields.
+		b.Writes.stopYielding()
+	}
+}
 
 func (b *Budget) add(n int64) {
 	b.total.Add(n)
@@ -137,8 +199,8 @@ func (b *Budget) Signal() {
 	if o := b.overdrawn.Load(); o != nil && b.fits(0) {
 		b.overdrawn.CompareAndSwap(o, nil)
 	}
-	b.Light.Signal()
-	b.Commands.Signal()
+	b.Writes.signal()
+	b.Commands.signal()
 	b.Pipelines.Signal()
 	b.Requests.Signal()
 }

@@ -2,17 +2,29 @@
 // up, a client waits before its command runs. So nothing is dropped after a commit, and a client that reads promptly
 // is not disconnected.
 //
-// A Gate is the queue in front of one budget. The engine picks the gates for each command (engine/flow.go).
+// # Gates
+//
+// A Gate is the queue in front of one budget, and a Ticket is a command's turn in it. The engine picks the gates for
+// each command (engine/flowneeds.go). All waits have these properties:
+//
+//   - A command is served after a bounded number of others. The oldest ticket passes first, also if it needs several
+//     busy gates (Ticket.Pass). A newcomer overtakes only while there is room for all (WideOpen), or by a share (Lanes).
+//   - It never writes once its client is known to have left. The server keeps reading a connection that waits.
+//   - Its reply is right for the moment at which it runs. It is admitted again from the start, and the timeout of a
+//     blocking command does not end the wait at a gate (engine/flowkeys.go).
 //
 // # The clients' memory
 //
-// A Budget is maxmemory-clients, and each connection has an Account in it.
+// A Budget is maxmemory-clients, and each connection has an Account in it. A reply counts from the moment at which
+// its command has run, with the size that its buffer is going to have, and exactly once while it changes hands.
 //
 // Replies. While the budget is full, a command waits at Budget.Commands, unless its reply is surely within its
-// connection's allowance. One whose reply is only probably small waits at Budget.Light. The engine is serial, so the
-// budget is exceeded by at most one reply. Replies may always
-// take a quarter of the budget, whatever requests hold. A connection that has its share of unsent replies waits at
-// Budget.Pipelines instead, so it can fill the budget only while no other wants it.
+// connection's allowance. The engine is serial, so the budget is exceeded by at most one reply. Replies may always
+// take a quarter of the budget, whatever requests and paused writers hold. A connection that has its share of unsent
+// replies waits at Budget.Pipelines instead, so it can fill the budget only while no other wants it.
+//
+// Replies to writes may be the only copy of a job, so their clients are evicted only as a last resort. They may take
+// half of the budget. Beyond that, a command that could add to them waits at Budget.Writes.
 //
 // Requests. Input beyond the allowance is reserved at Budget.Requests before it is read or queued: a long argument
 // by its declared length. One connection at a time may overdraw the budget by one request or transaction, and its reply.
@@ -22,6 +34,7 @@
 //
 // Eviction is for clients that hold memory without moving it (Pressure.Victims). Bytes that wait for a commit, and
 // clients that wait for the node, never count as stalled. Right after an eviction, the patience is shorter.
+// A client that is owed the reply to a write stays until others have waited for WritePatience because of it.
 //
 // # Stored replies
 //

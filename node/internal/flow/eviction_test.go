@@ -14,7 +14,7 @@ func TestVictims(t *testing.T) {
 		change(&h)
 		return h
 	}
-	wrote, unheard, overdrawn := func(h *Holder) { h.Wrote, h.RepliesStalled = true, WritePatience }, func(h *Holder) { h.Unheard = true }, func(h *Holder) { h.Overdrawn = true }
+	wrote, unheard, overdrawn := func(h *Holder) { h.Wrote, h.Owed = true, h.Replies }, func(h *Holder) { h.Unheard = true }, func(h *Holder) { h.Overdrawn = true }
 	for name, c := range map[string]struct {
 		commands, requests time.Duration
 		holders            []Holder
@@ -24,7 +24,8 @@ func TestVictims(t *testing.T) {
 		"the largest are enough":          {commands: Patience, holders: []Holder{deaf(20), deaf(45), deaf(35), deaf(10)}, want: []int{1, 2}},
 		"the budget moves":                {commands: time.Hour, holders: []Holder{deaf(40), {Replies: 70 * m}}},
 		"requests leave little to move":   {commands: Patience, holders: []Holder{deaf(30), {Input: 90 * m}}, want: []int{0}},
-		"a write's reply goes last":       {commands: Patience, holders: []Holder{with(deaf(50), wrote), deaf(25), deaf(25)}, want: []int{1, 2}},
+		"a write's reply stays":           {commands: time.Hour, holders: []Holder{with(deaf(50), wrote), deaf(30), deaf(20)}, want: []int{1}},
+		"also alone for long":             {holders: []Holder{{Replies: 100 * m, Owed: 100 * m, Wrote: true, RepliesStalled: time.Hour}}},
 		"a protected client stays":        {commands: Patience, holders: []Holder{with(deaf(100), func(h *Holder) { h.Protected = true })}},
 		"an unheard pipeline gets a turn": {commands: Patience, holders: []Holder{with(deaf(100), unheard)}},
 		"but not for long":                {commands: 2 * Patience, holders: []Holder{with(deaf(100), unheard)}, want: []int{0}},
@@ -42,6 +43,38 @@ func TestVictims(t *testing.T) {
 		}
 		if got := p.Victims(c.holders); !slices.Equal(got, c.want) {
 			t.Errorf("%s: %v, want %v", name, got, c.want)
+		}
+	}
+}
+
+func TestPausedWritersAreEvictedOnlyAsObstructions(t *testing.T) {
+	const m = 1 << 20
+	paused := func(size int64, obstructed time.Duration) Holder {
+		return Holder{Replies: size * m, Owed: size * m, Wrote: true, Sending: true, RepliesStalled: time.Hour, Obstructed: obstructed}
+	}
+	subscriber, overdrawn := paused(60, WritePatience), paused(1, WritePatience)
+	subscriber.Owed, overdrawn.Overdrawn, overdrawn.InputStalled = m, true, time.Hour
+	for name, c := range map[string]struct {
+		waits               Pressure
+		holders             []Holder
+		obstructions, evict []int
+	}{
+		"no client waits":           {holders: []Holder{paused(60, WritePatience)}},
+		"readers have the rest":     {waits: Pressure{CommandWaited: time.Hour, RequestWaited: time.Hour}, holders: []Holder{paused(90, WritePatience)}},
+		"other writes keep it full": {waits: Pressure{WriteWaited: time.Hour}, holders: []Holder{paused(49, WritePatience), {Replies: 20 * m, Owed: 20 * m, Wrote: true}}},
+		"not yet":                   {Pressure{WriteWaited: time.Hour}, []Holder{paused(30, WritePatience-CheckEvery), paused(20, 0)}, []int{0, 1}, nil},
+		"as few as it takes":        {Pressure{WriteWaited: CheckEvery}, []Holder{paused(20, WritePatience), paused(35, WritePatience)}, []int{0, 1}, []int{1}},
+		"messages stop readers":     {Pressure{CommandWaited: CheckEvery}, []Holder{subscriber}, []int{0}, []int{0}},
+		"an overdraft stops all":    {Pressure{RequestWaited: CheckEvery}, []Holder{overdrawn}, []int{0}, []int{0}},
+	} {
+		p := c.waits
+		p.Limit, p.Allowance, p.Lone = 100*m, maxAllowance, LonePatience
+		for _, h := range c.holders {
+			p.Total += h.Replies
+			p.Replies += h.Replies
+		}
+		if obstructions, evict := p.Obstructions(c.holders), p.Victims(c.holders); !slices.Equal(obstructions, c.obstructions) || !slices.Equal(evict, c.evict) {
+			t.Errorf("%s: %v are in the way, and %v are evicted", name, obstructions, evict)
 		}
 	}
 }

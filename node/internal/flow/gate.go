@@ -2,132 +2,87 @@ package flow
 
 import (
 	"container/heap"
-	"context"
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/redoubtdb/redoubt/internal/base/broken"
 )
 
+// State is how much room a resource has.
+type State uint8
+
+const (
+	// Closed lets no ticket pass.
+	Closed State = iota
+	// Open lets tickets pass in their order.
+	Open
+	// WideOpen also lets newcomers overtake the queue, because there is room for all. Otherwise clients that return
+	// at once would keep the queue alive after a shortage, and all would pay for waking each other.
+	WideOpen
+)
+
+// OpenIf returns Open or Closed.
+func OpenIf(room bool) State {
+	if room {
+		return Open
+	}
+	return Closed
+}
+
+// Claim is what a gate knows of a ticket. The zero value is a newcomer's.
+type Claim struct {
+	Need  int64     // see Ticket.Need
+	Since time.Time // when it began to wait
+}
+
 // Gate is a queue in front of a resource. While the resource is used up, callers wait, and the oldest passes first.
-// The gate only wakes them: each tries again by itself.
+// The gate only wakes them: each tries again by itself (Ticket.Pass).
 //
-// Open must be set before the first use. All methods are safe for concurrent use.
+// State must be set before the first use. All methods are safe for concurrent use.
 type Gate struct {
-	// Open reports whether the resource has room for a ticket's Need. It must not block, nor use the gate.
-	// Signal must follow any change that may make it true.
-	Open func(need int64) bool
+	// State reports whether the resource has room for a claim. It must not block, nor lock a gate. Signal must follow
+	// any change that may open the gate, unless Poll is set.
+	State func(Claim) State
+	// Poll is how often a gate with a queue signals itself; 0: never.
+	Poll time.Duration
+
+	passed   func() // is called when a ticket from the queue has passed; may be nil
+	personal bool   // a ticket's wait here depends on its own client, so it holds no place for or at this gate
 
 	waiting atomic.Int32 // len(queue)
 
-	mu    sync.Mutex
-	queue ticketHeap
+	mu      sync.Mutex
+	queue   placeHeap
+	polling bool
+	longest recentMax // of the waits that have ended
 }
-
-// Ticket is one caller's place in a queue. It is in at most one, and keeps its age from one gate to the next.
-// One goroutine at a time may use it.
-type Ticket struct {
-	// Wake tells the owner to try again. The owner must then call Pass or StepAside soon, because the whole queue
-	// waits for that. Wake is called under the gate's lock, so it must not block, and is never called after those.
-	Wake func()
-	// Need is passed to Gate.Open. It must not change while the ticket is in a queue.
-	Need int64
-
-	age   Age                  // 0: it has not waited
-	began time.Time            // its first wait
-	gate  atomic.Pointer[Gate] // nil: it is in no queue
-
-	// The gate's lock guards these.
-	index int
-	woken bool
-}
-
-// Age orders tickets: a lower one is older.
-type Age uint64
-
-var lastAge atomic.Uint64
-
-// Now returns an age that is higher than all earlier ones.
-func Now() Age { return Age(lastAge.Add(1)) }
 
 // Clear reports whether a newcomer would pass. It takes no lock.
-func (g *Gate) Clear() bool { return g.waiting.Load() == 0 && g.Open(0) }
+func (g *Gate) Clear() bool {
+	state := g.State(Claim{})
+	return state == WideOpen || (state == Open && g.waiting.Load() == 0)
+}
 
 // Waiting is the number of tickets in the queue.
 func (g *Gate) Waiting() int { return int(g.waiting.Load()) }
 
-// Waited is how long the first ticket has waited; 0 without one.
+// Waited is how long the first ticket has waited at this gate; 0 without one.
 func (g *Gate) Waited() time.Duration {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if len(g.queue) == 0 {
+	if len(g.queue) == 0 || !g.queue[0].refused {
 		return 0
 	}
-	return time.Since(g.queue[0].began)
+	return time.Since(g.queue[0].joined)
 }
 
-// Pass reports whether the gate is open, and no older ticket waits. If not, t waits in the queue.
-func (g *Gate) Pass(t *Ticket) bool { return g.pass(t, nil) }
-
-// pass is Pass. take, unless it is nil, uses the resource before the next ticket can pass.
-func (g *Gate) pass(t *Ticket, take func()) bool {
-	if t.gate.Load() != g {
-		if g.tryPass(t, take) {
-			return true
-		}
-		t.StepAside()
-	}
-
+// Longest is the longest wait that still lasts, or has ended in about the last minute.
+func (g *Gate) Longest() time.Duration {
+	waited := g.Waited()
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	g.enqueue(t) // before Open is asked, so that a concurrent Signal finds the ticket
-	passed := g.queue[0] == t && g.Open(t.Need)
-	if passed {
-		if take != nil {
-			take()
-		}
-		g.remove(t)
-	}
-	g.wakeFirst()
-	return passed
-}
-
-// tryPass lets t pass an empty queue without losing its place at another gate.
-func (g *Gate) tryPass(t *Ticket, take func()) bool {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	if len(g.queue) > 0 || !g.Open(t.Need) {
-		return false
-	}
-	if take != nil {
-		take()
-	}
-	return true
-}
-
-// Await blocks until the caller has passed, or ctx ends.
-func (g *Gate) Await(ctx context.Context) error {
-	woken := make(chan struct{}, 1)
-	t := &Ticket{Wake: func() { woken <- struct{}{} }} // once for each Pass
-	defer t.StepAside()
-	for !g.Pass(t) {
-		select {
-		case <-woken:
-		case <-ctx.Done():
-			return context.Cause(ctx)
-		}
-	}
-	return nil
-}
-
-// Join puts t in the queue, even if it could pass. It is woken in its turn.
-func (g *Gate) Join(t *Ticket) {
-	if t.gate.Load() != g {
-		t.StepAside()
-	}
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	g.enqueue(t)
-	g.wakeFirst()
+	return max(waited, g.longest.at(time.Now()))
 }
 
 // Signal wakes the first ticket if the gate is open for it. It is cheap while none waits.
@@ -140,79 +95,161 @@ func (g *Gate) Signal() {
 	g.wakeFirst()
 }
 
-func (g *Gate) wakeFirst() {
-	if len(g.queue) > 0 && !g.queue[0].woken && g.Open(g.queue[0].Need) {
-		g.queue[0].woken = true
-		g.queue[0].Wake()
-	}
-}
-
-func (g *Gate) enqueue(t *Ticket) {
-	t.woken = false
-	if t.gate.Load() == g {
-		return
-	}
-	if t.age == 0 {
-		t.age = Now()
-	}
-	if t.began.IsZero() {
-		t.began = time.Now()
-	}
-	t.gate.Store(g)
-	heap.Push(&g.queue, t)
-	g.waiting.Add(1)
-}
-
-func (g *Gate) remove(t *Ticket) {
-	heap.Remove(&g.queue, t.index)
-	g.waiting.Add(-1)
-	t.gate.Store(nil)
-}
-
-// Waits reports whether t is in a queue. t may be nil.
-func (t *Ticket) Waits() bool { return t != nil && t.gate.Load() != nil }
-
-// StepAside takes t out of its queue, if any. It keeps its age, and so can return to its place. t may be nil.
-func (t *Ticket) StepAside() {
-	if !t.Waits() {
-		return
-	}
-	g := t.gate.Load()
+// admit reports whether the gate is open for t, and no older ticket waits. If not, t waits in the queue. Otherwise
+// it keeps any place that it has, until it has tried its other gates. take, unless it is nil, uses the resource
+// before the next ticket can be admitted.
+func (g *Gate) admit(t *Ticket, take func()) bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	g.remove(t)
-	g.wakeFirst()
+	if !g.hasTurn(t) {
+		p := t.placeAt(g)
+		g.enqueue(p) // before the gate is asked again, so that a concurrent Signal finds the ticket
+		if !g.hasTurn(t) {
+			p.refuse()
+			g.wakeFirst()
+			return false
+		}
+	}
+
+	if take != nil {
+		take()
+	}
+	return true
 }
 
-// NotBefore makes a ticket that has waited no older than age.
-func (t *Ticket) NotBefore(age Age) {
-	if t.age != 0 && t.age < age {
-		t.StepAside()
-		t.age = age
+func (g *Gate) hasTurn(t *Ticket) bool {
+	state := g.State(t.claim())
+	first := len(g.queue) == 0 || g.queue[0].ticket == t
+	return state == WideOpen || (state == Open && first)
+}
+
+// hold keeps younger tickets behind p, whose ticket waits at another gate.
+func (g *Gate) hold(p *place) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.enqueue(p)
+	g.endWait(p)
+	p.woken = true // the other gate wakes it
+}
+
+// leave takes p out of the queue, and reports whether it had been woken.
+func (g *Gate) leave(p *place) (woken bool) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	heap.Remove(&g.queue, p.index)
+	g.waiting.Add(-1)
+	g.endWait(p)
+	p.queued = false
+	g.wakeFirst()
+	return p.woken
+}
+
+func (g *Gate) endWait(p *place) {
+	if p.refused {
+		now := time.Now()
+		g.longest.add(now, now.Sub(p.joined))
+		p.refused = false
 	}
 }
 
-// ticketHeap implements heap.Interface, with the oldest ticket first.
-type ticketHeap []*Ticket
+func (g *Gate) enqueue(p *place) {
+	if p.queued {
+		return
+	}
+	if p.ticket.age.isZero() {
+		p.ticket.age = Now()
+	}
+	p.queued, p.woken = true, false
+	heap.Push(&g.queue, p)
+	g.waiting.Add(1)
 
-func (h ticketHeap) Len() int           { return len(h) }
-func (h ticketHeap) Less(i, j int) bool { return h[i].age < h[j].age }
+	if g.Poll > 0 && !g.polling {
+		g.polling = true
+		time.AfterFunc(g.Poll, g.poll)
+	}
+}
 
-func (h ticketHeap) Swap(i, j int) {
+// poll signals the gate until its queue is empty.
+func (g *Gate) poll() {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.wakeFirst()
+	g.polling = len(g.queue) > 0
+	if g.polling {
+		time.AfterFunc(g.Poll, g.poll)
+	}
+}
+
+func (g *Gate) wakeFirst() {
+	if len(g.queue) == 0 {
+		return
+	}
+	first := g.queue[0]
+	if !first.woken && g.State(first.ticket.claim()) != Closed {
+		first.woken = true
+		first.ticket.Wake()
+	}
+}
+
+// wakeOutOfTurn wakes the ticket of p, if it still waits in this queue.
+func (g *Gate) wakeOutOfTurn(p *place) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if p.queued {
+		p.ticket.Wake()
+	}
+}
+
+// place is a ticket's relation to one gate. Only the ticket's owner adds it to the queue and removes it.
+type place struct {
+	ticket *Ticket
+	gate   *Gate
+	// blockers are the places at earlier gates that have made the ticket miss its turn at this one.
+	blockers []*place
+
+	// The gate's lock guards these. The ticket's owner may read queued without it.
+	queued  bool
+	index   int
+	woken   bool
+	refused bool      // the ticket waits here, rather than holding its place
+	joined  time.Time // when it was first refused
+}
+
+// refuse notes that the ticket has to be woken again.
+func (p *place) refuse() {
+	p.woken = false
+	if !p.refused {
+		p.refused, p.joined = true, time.Now()
+	}
+}
+
+// placeHeap implements heap.Interface, with the oldest ticket first.
+type placeHeap []*place
+
+func (h placeHeap) Len() int { return len(h) }
+
+func (h placeHeap) Less(i, j int) bool {
+	if broken.Is(broken.UnfairGate) {
+		i, j = j, i
+	}
+	return h[i].ticket.age.before(h[j].ticket.age)
+}
+
+func (h placeHeap) Swap(i, j int) {
 	h[i], h[j] = h[j], h[i]
 	h[i].index, h[j].index = i, j
 }
 
-func (h *ticketHeap) Push(x any) {
-	t := x.(*Ticket)
-	t.index = len(*h)
-	*h = append(*h, t)
+func (h *placeHeap) Push(x any) {
+	p := x.(*place)
+	p.index = len(*h)
+	*h = append(*h, p)
 }
 
-func (h *ticketHeap) Pop() any {
+func (h *placeHeap) Pop() any {
 	last := len(*h) - 1
-	t := (*h)[last]
+	p := (*h)[last]
 	(*h)[last] = nil
 	*h = (*h)[:last]
-	return t
+	return p
 }

@@ -30,6 +30,15 @@ func classOf(n int) (class, size int) {
 	return 4*shift + last>>shift, (last>>shift + 1) << shift
 }
 
+// Size is the capacity of the buffer that Get returns.
+func Size(n int) int {
+	if n > MaxSize {
+		return n
+	}
+	_, size := classOf(n)
+	return size
+}
+
 // Get returns an empty buffer with room for n bytes.
 func Get(n int) []byte {
 	if n > MaxSize {
@@ -37,6 +46,9 @@ func Get(n int) []byte {
 	}
 	class, size := classOf(n)
 	if first, ok := pools[class].Get().(*byte); ok {
+		if poisoning.Load() {
+			reused.Add(int64(size))
+		}
 		return unsafe.Slice(first, size)[:0]
 	}
 	return large.Make(0, size)
@@ -67,7 +79,14 @@ func Append(b, more []byte) []byte {
 	return moved
 }
 
-var poisoning atomic.Bool
+var (
+	poisoning atomic.Bool
+	reused    atomic.Int64
+)
 
 // Poison makes Put overwrite each buffer from now on, so that tests notice any use after it.
 func Poison() { poisoning.Store(true) }
+
+// Reused is how many bytes Get has taken from the pools since Poison. Tests add it to the runtime's count of
+// allocations, which misses a copy from one pooled buffer to the next.
+func Reused() int64 { return reused.Load() }

@@ -9,6 +9,7 @@ import (
 	"github.com/redoubtdb/redoubt/internal/storage/level"
 	"github.com/redoubtdb/redoubt/node/command"
 	"github.com/redoubtdb/redoubt/node/internal/search/fanout"
+	"github.com/redoubtdb/redoubt/node/internal/search/index"
 )
 
 const bfloatField = " VECTOR HNSW 6 TYPE BFLOAT16 DIM 2 DISTANCE_METRIC L2"
@@ -95,12 +96,27 @@ func TestFilterFollowsWrites(t *testing.T) {
 
 	c.expect("FT.CREATE i FILTER "+strings.Repeat("strlen(@s)+", 20)+"1 SCHEMA t TAG", "OK", "HSET a s x", "1", all, "[1 a]")
 	c.must("HSET", "a", "s", strings.Repeat("x", 1<<20))
-	if c.expect(all, "[0]"); !strings.Contains(c.info("i", "Index Errors"), "may process 16 MiB") {
+	if c.expect(all, "-ERR The index lacks a document…"); !strings.Contains(c.info("i", "Index Errors"), "may process 16 MiB") {
 		t.Error(c.info("i", "Index Errors"))
 	}
 
 	c.expect("ACL SETUSER writer on nopass %W~* +@all", "OK", "AUTH writer x", "OK",
 		"FT.CREATE probe FILTER @n>1 SCHEMA t TAG", "-NOPERM…", "FT.CREATE plain SCHEMA t TAG", "OK")
+}
+
+func TestLargeDocumentIsFoundOrTheSearchFails(t *testing.T) {
+	const byTag = "FT.SEARCH i @tag:{x} NOCONTENT"
+	c, _ := newPrimary(t)
+	c.expect("FT.CREATE i SCHEMA tag TAG text TEXT n NUMERIC", "OK")
+	c.must("HSET", "k", "tag", "x", "text", strings.Repeat("ordinary ", 500_000)+"last")
+	c.expect(byTag, "[1 k]", "FT.SEARCH i last NOCONTENT", "[1 k]")
+
+	c.must("HSET", "huge", "tag", "x", "text", strings.Repeat(" ", index.MaxDocumentBytes))
+	c.expect("HSET unsuitable n text", "1", byTag, "-ERR The index lacks a document…")
+	if got := c.info("i", "Index Errors"); !strings.Contains(got, "huge") {
+		t.Errorf("Index Errors: %s", got)
+	}
+	c.expect("DEL huge", "1", byTag, "[1 k]")
 }
 
 func TestBFloat16Vectors(t *testing.T) {

@@ -62,6 +62,10 @@ func (s *Set) Info(name string) (*Info, *schema.Schema, error) {
 	info := &Info{Name: d.definition.Name, Stats: d.index.Stats(), Progress: s.progress(d), Uses: d.uses}
 	info.Furthest, info.FieldSizes = info.Progress, d.index.FieldSizes()
 	info.Failed, info.Reverted = !needsIndex(d.definition), d.definition.Build.State == keyspace.IndexReverted
+	if key, reason, found := d.index.BeyondLimits(); found {
+		// Searches fail because of this key, so no later failure may hide it.
+		info.Stats.Failures.LastKey, info.Stats.Failures.LastError = key, reason
+	}
 	info.Cursors, info.AllCursors = s.Cursors.Count(info.Name)
 	return info, d.index.Schema(), nil
 }

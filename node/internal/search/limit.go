@@ -14,6 +14,11 @@ import (
 // ErrNoMemory is the error of a search of a failed index.
 const ErrNoMemory schema.Reply = "OOM The index was not built because it exceeds 'maxmemory'. Drop it, and create it again when there is enough memory."
 
+// errFieldUndone is the error for an unknown field after an FT.ALTER was undone. The client that got OK for it still
+// expects its fields, whose names the definition no longer has.
+const errFieldUndone schema.Reply = "OOM The index lacks a field of the query, and its last FT.ALTER was undone because it exceeds 'maxmemory'. " +
+	"Repeat FT.ALTER when there is enough memory."
+
 // Host is the node of a Set. Its methods are called under the engine's lock.
 type Host interface {
 	// OverLimit reports whether the keys and all indexes exceed maxmemory.

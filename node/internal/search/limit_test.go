@@ -204,6 +204,9 @@ func TestAlterThatDoesNotFitIsUndone(t *testing.T) {
 		c.follow()
 		for _, node := range []*client{c.client, c.replica, restarted, c.restart(1)} {
 			node.expect("FT.SEARCH alias «@n:[1 5]» LIMIT 0 0", "[5]")
+			for _, query := range []string{"FT.SEARCH small @text:w1x1", "FT.SEARCH small @more:{x} DIALECT 2", "FT.AGGREGATE small @text:w1x1"} {
+				node.expect(query, "-OOM The index lacks a field…")
+			}
 			if node.wantStatus("small", "0", "OOM failure"); node.info("small", "attributes") != attributes {
 				t.Errorf("the fields are %s", node.info("small", "attributes"))
 			}

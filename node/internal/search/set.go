@@ -225,6 +225,10 @@ func (s *Set) Schema(name string) (*schema.Schema, error) {
 	return d.index.Schema(), nil
 }
 
+// errIncomplete does not name the key, because the client may not be allowed to see it.
+const errIncomplete schema.Reply = "ERR The index lacks a document that exceeds its limits, so results would be incomplete. " +
+	"FT.INFO names the key under 'Index Errors': shorten or delete it."
+
 // A View is an open view of an index.
 type View struct {
 	*index.View
@@ -245,12 +249,19 @@ func (s *Set) Open(name string, now int64) (*View, error) {
 	if s.build(d); d.scan != nil || s.undecided(d) {
 		return nil, nil
 	}
+	if _, _, found := d.index.BeyondLimits(); found {
+		return nil, errIncomplete
+	}
 	d.uses++
 	s.viewed[d.index] = struct{}{}
 	if s.ks.BeforeChange == nil {
 		s.ks.BeforeChange = s.preserve
 	}
-	return &View{d.index.View(now), d.definition.Name, d.index}, nil
+	v := d.index.View(now)
+	if d.definition.Build.State == keyspace.IndexReverted {
+		v.UnknownField = errFieldUndone
+	}
+	return &View{v, d.definition.Name, d.index}, nil
 }
 
 // Close ends a view.
@@ -286,4 +297,15 @@ func (s *Set) Keys(name string) (keys []string, err error) {
 		return true
 	})
 	return keys, nil
+}
+
+// HasDocuments reports whether an index of a definition would hold a key that exists at a time. It may look at every key
+// of the database.
+func HasDocuments(ks *keyspace.Keyspace, definition *schema.Schema, now int64) (found bool) {
+	ks.DB(0).Each(func(_ []byte, ref keyspace.Ref) bool {
+		until := ref.LivesUntil()
+		found = (until == keyspace.NoExpire || until >= now) && index.Accepts(definition, ref)
+		return !found
+	})
+	return found
 }

@@ -56,14 +56,31 @@ func TestValkeysOptionsInRedissDialect(t *testing.T) {
 	} {
 		c, _ := newPrimary(t)
 		c.e.HeardLevel(level.ValkeyIndexes - 1)
-		c.expect("HSET k t «the jumping dogs, wi-fi c++ #go snake_case» n 1", "2", "FT.CREATE i "+definition, "-ERR 'ft.create' needs all nodes…")
+		c.expect("FT.CREATE i "+definition, "-ERR 'ft.create' needs all nodes…")
 		c.e.HeardLevel(level.ValkeyIndexes)
-		c.expect("FT.CREATE i "+definition, "OK")
+		c.expect("FT.CREATE i "+definition, "OK", "HSET k t «the jumping dogs, wi-fi c++ #go snake_case» n 1", "2")
 		for _, node := range []*client{c, c.restarted()} {
 			for i := 0; i < len(queries); i += 2 {
 				node.expect("FT.SEARCH i "+queries[i]+" LIMIT 0 0 DIALECT 2", queries[i+1])
 			}
 		}
+	}
+}
+
+func TestSkipInitialScanIsRefusedOverExistingKeys(t *testing.T) {
+	const create, refused = "FT.CREATE i PREFIX 1 d: SKIPINITIALSCAN SCHEMA t TAG", "-ERR SKIPINITIALSCAN cannot leave out existing keys…"
+	c, log := newPrimary(t)
+	c.e.HeardLevel(level.ValkeyIndexes)
+	c.expect("HSET d:old t x", "1", create, refused, "FT._LIST", "[]", "FT.DROPINDEX i DD", "-Unknown Index name", "EXISTS d:old", "1")
+
+	// Keys of another prefix or type are not in the way.
+	c.expect("RENAME d:old old", "OK", "SET d:text x", "OK", create, "OK", "HSET d:new t x", "1", create, "-Index already exists")
+	replica := newReplica(t)
+	if err := log.Follow(replica.e); err != nil {
+		t.Fatal(err)
+	}
+	for _, node := range []*client{c, replica, c.restarted()} {
+		node.expect("FT.SEARCH i @t:{x} NOCONTENT", "[1 d:new]")
 	}
 }
 

@@ -38,8 +38,9 @@ type batch struct {
 	ends  []int    // ends[i] is where command i ends in args
 	marks []mark
 
-	wrote  bool // one of the replies is a write's
-	atGate bool // the next command waits for a budget
+	wrote      bool // one of the replies is a write's
+	afterWrite int  // bytes of replies that follow the last such one, at least
+	atGate     bool // the next command waits for a budget
 
 	// Only on a resumable link.
 	offsets       []uint64 // offsets[i] is the request offset after command i
@@ -49,8 +50,6 @@ type batch struct {
 	protocolErr error // of the bytes behind the commands
 	resumeAt    int   // the command that a suspended batch goes on with
 	rest        int64 // bytes of commands that were copied, as they wait for the one before them
-
-	turn engine.Turn // of the next command
 
 	sharesLock bool      // it may run in a group
 	executed   execution // between runLocked and respond; otherwise zero
@@ -84,7 +83,6 @@ func (b *batch) release() {
 	clear(b.args[:cap(b.args)])
 	b.w.B, b.args, b.ends, b.marks = b.w.B[:0], b.args[:0], b.ends[:0], b.marks[:0]
 	b.w.Over, b.finishBy, b.confirmations = false, time.Time{}, b.confirmations[:0]
-	b.turn = engine.Turn{}
 	b.wrote, b.atGate, b.gaveUp, b.rest = false, false, false, 0
 	batches.Put(b)
 }
@@ -212,7 +210,7 @@ func (b *batch) dropReplies(from int) {
 // memory is what the batch's requests take, and what its replies do.
 func (b *batch) memory() (input, making int64) {
 	input = b.copied + b.rest + int64(argv.Overhead*cap(b.args)+8*cap(b.ends)+16*cap(b.marks))
-	return input, int64(max(cap(b.w.B), b.w.Len()))
+	return input, int64(b.w.Memory())
 }
 
 // small reports whether the arguments of the commands from number next on are few and short.

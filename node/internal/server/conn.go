@@ -2,7 +2,6 @@ package server
 
 import (
 	"cmp"
-	"context"
 	"encoding/json"
 	"errors"
 	"io"
@@ -319,19 +318,20 @@ func (c *conn) runBatch(next int) error {
 	return nil
 }
 
-// advance is execute, once the client's limits and the log allow it. If a group has run the commands, it only answers.
+// advance is execute, once the client's limits allow it. If a group has run the commands, it only answers.
 func (c *conn) advance(next int) (int, engine.Outcome, error) {
 	c.atGate = false
-	switch {
-	case c.executed.unanswered:
+	if c.executed.unanswered {
 		return c.respond()
+	}
+	if err := c.awaitCommits(next); err != nil {
+		return next, engine.Answered, err
+	}
+	switch {
 	case c.halfClosed() && c.mustStopAt(c.command(next)):
 		return next, engine.Answered, c.stopHalfClosed()
 	case c.mustMove():
 		return next, engine.Forward, nil
-	}
-	if err := c.awaitRoom(next); err != nil {
-		return next, engine.Answered, err
 	}
 	c.checkOverrun()
 	c.w.Limit, c.w.Later = c.srv.cfg.ReplyLimit(), true
@@ -341,15 +341,21 @@ func (c *conn) advance(next int) (int, engine.Outcome, error) {
 	return c.execute(next)
 }
 
-// awaitRoom blocks while too many replies are held, or the log is too full for command number next.
-func (c *conn) awaitRoom(next int) error {
-	if err := c.out.waitCommits(maxHeld); err != nil || !c.turn.MustWait(c.srv.engine, c.command(next)) {
+// awaitCommits blocks while too many of the client's replies are held. That limits only this client, so it needs no
+// gate, and it is usually over after one commit.
+func (c *conn) awaitCommits(next int) error {
+	if !c.out.holdsOver(maxHeld) {
+		return nil
+	}
+	c.session.StepAside()
+	began := time.Now()
+	if err := c.out.waitCommits(maxHeld); err != nil {
 		return err
 	}
-	c.alone()
-	c.session.StepAside()
-	c.dropSpareBuffer()
-	return c.out.during(func(ctx context.Context) error { return c.turn.Wait(ctx, c.srv.engine) })
+	if time.Since(began) < longWait {
+		return nil
+	}
+	return c.checkInputEnded(next)
 }
 
 // linger waits until the client has left as well, so that it gets the last reply: if the connection were
@@ -404,9 +410,9 @@ func (c *conn) runLocked(next, prefetched int, now time.Time) time.Duration {
 	b := e.Begin(now)
 	b.Cork(c.inLongPipeline(next))
 	ran, replied, err := engine.Ran{}, 0, error(nil)
+	upToWrite := 0 // the replies up to that of the last write, in bytes
 	l, confirmed := c.link(), engine.Confirmation{}
-	for more := !c.mustMove(); more && next < len(c.ends) && !c.turn.MustWait(e, c.command(next)); {
-		c.turn = engine.Turn{}
+	for more := !c.mustMove(); more && next < len(c.ends); {
 		if next == prefetched && len(c.ends)-next >= engine.PrefetchFrom {
 			prefetched = c.prefetch(next)
 		}
@@ -416,7 +422,9 @@ func (c *conn) runLocked(next, prefetched int, now time.Time) time.Duration {
 		} else {
 			ran, confirmed, err = l.resumable.Run(c.w, c.command(next), c.offsets[next], l.frames.Acked())
 		}
-		c.wrote = c.wrote || ran.Wrote
+		if ran.Wrote {
+			c.wrote, upToWrite = true, c.w.Len()
+		}
 		if ran.Outcome.Pending() {
 			break
 		}
@@ -430,17 +438,25 @@ func (c *conn) runLocked(next, prefetched int, now time.Time) time.Duration {
 				c.confirm(confirmed)
 			}
 		}
-		more = err == nil && !c.session.Over() && ran.Outcome == engine.Answered && len(c.w.B) < enoughReplies && c.w.Complete() && b.More(ran.Slow) && !c.mustMove() && !c.halfClosed()
+		more = err == nil && !c.session.Over() && ran.Outcome == engine.Answered && !c.hasEnoughReplies() && c.w.Complete() && b.More(ran.Slow) && !c.mustMove() && !c.halfClosed()
 	}
 	if c.session.ListensToPrimary() {
 		c.forPrimary.Store(true)
 	}
+	c.afterWrite = c.w.Len() - upToWrite
+	c.mem.MakesWrite(upToWrite > flow.SmallReplies)
 	c.weigh()
 	b.Cork(ran.Outcome == engine.Answered && c.inLongPipeline(next))
 	took := b.End(c.session)
 	c.pace.note(took)
 	c.executed = execution{unanswered: true, batch: b, next: next, last: ran, lastReply: replied, err: err}
 	return took
+}
+
+// hasEnoughReplies reports whether the batch's replies should be sent before another command runs.
+func (c *conn) hasEnoughReplies() bool {
+	n := int64(len(c.w.B))
+	return n >= enoughReplies || (n > flow.SmallReplies && n >= c.srv.memory.BatchReplies())
 }
 
 // inLongPipeline reports whether the client has sent more, from command number next on, than runs while the log's
@@ -547,7 +563,11 @@ func (c *conn) take(generation uint64) (free int, _ error) {
 			defer l.resumable.Handed(confirmed)
 		}
 	}
-	return c.out.take(c.w.B, c.marks, &c.srv.engine.Commits, generation, c.wrote)
+	upToWrite := 0
+	if c.wrote {
+		upToWrite = max(len(c.w.B)-c.afterWrite, 1)
+	}
+	return c.out.take(c.w.B, c.marks, &c.srv.engine.Commits, generation, upToWrite)
 }
 
 // hold judges the replies of what was executed, and holds back those that wait. It returns how
@@ -571,11 +591,15 @@ func (c *conn) hold(b engine.Batch, closing error) (free int, _ error) {
 // ones goes with them.
 func (c *conn) flush(free int) error {
 	err := c.out.flush(c.w.B[:free])
-	c.wrote = false
-	if len(c.w.B) > maxBatchReply {
+	sent := len(c.w.B)
+	if sent > maxBatchReply {
 		c.out.recycle(c.w.Detach())
-		c.weigh()
 	}
 	c.w.B, c.marks = c.w.B[:0], c.marks[:0]
+	c.wrote = false
+	if sent > flow.SmallReplies {
+		c.weigh()
+	}
+	c.mem.MakesWrite(false)
 	return err
 }

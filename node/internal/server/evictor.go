@@ -26,15 +26,18 @@ type evictor struct {
 	mu       sync.Mutex // one check at a time
 	stopped  bool
 	progress map[*conn]progress // as of the last check
-	// For how long each check has found a waiting command, and a waiting request. Clients with a short timeout come
-	// and go, so none of them may ever wait for long.
-	commandsWaited, requestsWaited time.Duration
-	senderEvicted, readerEvicted   time.Time // the last stalled client of each kind
-	notAgain                       time.Time // before this, checkOverflow finds no victim
+	// For how long each check has found a waiting command, write and request. Clients with a short timeout come and
+	// go, so none of them may ever wait for long.
+	commandsWaited, writesWaited, requestsWaited time.Duration
+	senderEvicted, readerEvicted                 time.Time // the last stalled client of each kind
+	notAgain                                     time.Time // before this, checkOverflow finds no victim
 }
 
 // progress is that of a connection's two directions.
-type progress struct{ input, replies flow.Progress }
+type progress struct {
+	input, replies flow.Progress
+	obstructed     time.Duration // see flow.Holder
+}
 
 // arm starts the checks, unless they run. It takes no lock.
 func (e *evictor) arm() {
@@ -50,7 +53,7 @@ func (e *evictor) stop() {
 	e.stopped = true
 }
 
-// check evicts stalled clients that are in the way, and schedules the next check if the budget is still tight.
+// check evicts stalled clients that are in the way, and schedules the next check if the budget is still strained.
 func (e *evictor) check() {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -60,9 +63,8 @@ func (e *evictor) check() {
 	budget := e.srv.memory
 	conns, holders, p := e.survey()
 	e.followProgress(conns, holders)
-	e.commandsWaited = extendWait(e.commandsWaited, budget.Commands.Waiting()+budget.Light.Waiting())
-	e.requestsWaited = extendWait(e.requestsWaited, budget.Requests.Waiting())
-	p.CommandWaited, p.RequestWaited = max(p.CommandWaited, e.commandsWaited), max(p.RequestWaited, e.requestsWaited)
+	e.followWaits(&p, conns, holders)
+	e.followObstructions(conns, holders, p)
 	p.SenderEvicted = time.Since(e.senderEvicted) < flow.Patience
 	p.ReaderEvicted = time.Since(e.readerEvicted) < flow.Patience
 	stalled := p.Victims(holders)
@@ -80,18 +82,52 @@ func (e *evictor) check() {
 		if h.Protected && h.InputStalled >= flow.Patience {
 			conns[i].mem.EndOverdraft()
 		}
+		if h.Owed > 0 && h.RepliesStalled >= flow.Patience {
+			conns[i].mem.EndRepaidOverdraft() // the share of writes bounds such replies
+		}
 	}
-	budget.Excuse(p.Excused(holders))
+	budget.Excuse(flow.Stalled(holders))
 	budget.Signal() // the limit may have been raised
 
 	// In this order, because arm does nothing while armed is set.
 	e.armed.Store(false)
-	if budget.Tight() || budget.Waiting() > 0 {
+	if budget.Strained() {
 		e.arm()
 		return
 	}
 	e.progress = nil
-	budget.Excuse(0)
+	budget.Excuse(flow.Stuck{})
+}
+
+// followWaits fills in for how long clients have waited at each gate.
+func (e *evictor) followWaits(p *flow.Pressure, conns []*conn, holders []flow.Holder) {
+	budget := e.srv.memory
+	writers := budget.Writes.Waiting()
+	for i, c := range conns {
+		// A paused worker's next pop is no reason to close a paused worker.
+		if holders[i].RepliesStalled > 0 && c.mem.WaitsBehindItself() {
+			writers--
+		}
+	}
+
+	e.commandsWaited = extendWait(e.commandsWaited, budget.Commands.Waiting())
+	e.writesWaited = extendWait(e.writesWaited, max(writers, 0))
+	e.requestsWaited = extendWait(e.requestsWaited, budget.Requests.Waiting())
+
+	p.CommandWaited = max(e.commandsWaited, budget.Commands.Main.Waited(), budget.Commands.Light.Waited())
+	p.WriteWaited = e.writesWaited
+	p.RequestWaited = max(e.requestsWaited, budget.Requests.Waited())
+}
+
+// followObstructions fills in for how long others have waited because of each holder. That time adds up until the
+// holder makes progress, so clients that give up and return later are served in the end.
+func (e *evictor) followObstructions(conns []*conn, holders []flow.Holder, p flow.Pressure) {
+	for _, i := range p.Obstructions(holders) {
+		progress := e.progress[conns[i]]
+		progress.obstructed += flow.CheckEvery
+		e.progress[conns[i]] = progress
+		holders[i].Obstructed = progress.obstructed
+	}
 }
 
 // extendWait returns for how long a gate has had a queue, after a check that has found so many tickets in it.
@@ -128,7 +164,6 @@ func (e *evictor) survey() (conns []*conn, holders []flow.Holder, p flow.Pressur
 	p = flow.Pressure{
 		Limit: e.srv.cfg.ClientMemory(), Allowance: budget.Allowance(), Lone: e.srv.cfg.lonePatience(),
 		Total: budget.Total(), Replies: budget.Replies(),
-		CommandWaited: max(budget.Commands.Waited(), budget.Light.Waited()), RequestWaited: budget.Requests.Waited(),
 	}
 	if p.Limit == 0 {
 		return nil, nil, p
@@ -144,11 +179,15 @@ func (e *evictor) survey() (conns []*conn, holders []flow.Holder, p flow.Pressur
 			continue
 		}
 		w := c.waits.Load()
+		wrote := c.out.owesWrite()
+		if !wrote && held > 0 {
+			wrote = c.mayLoseWrite() // this takes a system call
+		}
 		open = append(open, c)
 		holders = append(holders, flow.Holder{
 			Input: c.mem.Input(), Replies: max(c.mem.Unsent(), held),
 			Sending: held > 0, Unheard: w != nil && w.unheard.Load(), Overdrawn: c.mem.Overdrawn(),
-			Wrote: c.out.owesWrite(), Protected: !c.session.Evictable(),
+			Wrote: wrote, Owed: c.mem.Owed(), Protected: !c.session.Evictable(),
 		})
 	}
 	return open, holders, p
@@ -161,6 +200,9 @@ func (e *evictor) followProgress(conns []*conn, holders []flow.Holder) {
 	for i, c := range conns {
 		h, p := &holders[i], last[c]
 		h.RepliesStalled = p.replies.Check(c.out.written.Load(), c.out.unreadSize())
+		if h.RepliesStalled == 0 {
+			p.obstructed = 0
+		}
 
 		// Input that waits for the node is not the client's fault, unless its own unread replies are the reason.
 		var awaited int64
@@ -189,7 +231,7 @@ func (e *evictor) evict(c *conn) {
 	}
 }
 
-// limitOf returns the setting at which a connection has ended with err; "" if none is the reason.
+// limitOf returns the limit at which a connection has ended with err; "" if none is the reason.
 func limitOf(err error) string {
 	switch {
 	case errors.Is(err, errEvicted):
@@ -198,6 +240,8 @@ func limitOf(err error) string {
 		return "client-output-buffer-limit"
 	case errors.Is(err, resp.ErrQueryBufferLimit):
 		return "client-query-buffer-limit"
+	case errors.Is(err, errMovedLate):
+		return "failover"
 	}
 	return ""
 }

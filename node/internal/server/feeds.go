@@ -13,18 +13,6 @@ import (
 	"github.com/redoubtdb/redoubt/node/resp"
 )
 
-// ServeOnlyFeeds closes all clients and accepts no more, and blocks for as long as a new primary may ask for this node's
-// messages. It precedes Close, so that clients need not wait for that before they reconnect elsewhere.
-func (s *Server) ServeOnlyFeeds() {
-	d := s.engine.Broker.Feeds.ResendTime()
-	if d == 0 {
-		return
-	}
-	s.onlyFeeds.Store(true)
-	s.each(func(c *conn) { c.out.end(net.ErrClosed) })
-	time.Sleep(d)
-}
-
 // beFed accepts another node's request for a feed of messages, and leaves the connection to that.
 func (c *conn) beFed(t *tlsConn, p channel.Passed) error {
 	if err := errors.Join(channel.Answer(t, ""), t.SetDeadline(time.Time{})); err != nil {

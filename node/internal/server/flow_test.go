@@ -261,26 +261,6 @@ func TestOldestCommandRunsFirst(t *testing.T) {
 	})
 }
 
-func TestBlockedPopKeepsItsPlaceAndItsTimeout(t *testing.T) {
-	underBudget(t, func(t *testing.T, s *served) {
-		first, impatient, last := s.peer().sendAndSettle("BLPOP q 0"), s.peer().sendAndSettle("BLPOP q 0.5"), s.peer().sendAndSettle("BLPOP q 0")
-		fillers := s.fillBudget()
-		s.peer().do(eachElement(3, 0, "redis.call('RPUSH', 'q', string.rep('v', 100000+i))"), "$-1")
-		late := s.peer().sendAndSettle("BLPOP q 0.5") // it finds a job, but no room for it
-
-		began := time.Now()
-		impatient.want("*-1")
-		late.want("*-1")
-		if waited := time.Since(began); waited > time.Second {
-			t.Errorf("a timeout of 0.5 s took %v", waited)
-		}
-		drainFillers(fillers)
-		first.want("q (100001)")
-		last.want("q (100002)")
-		s.peer().do("LLEN q", ":1")
-	})
-}
-
 func TestSmallCommandsDoNotWait(t *testing.T) {
 	underBudget(t, func(t *testing.T, s *served) {
 		small := s.peer()
@@ -777,30 +757,6 @@ func TestProtectedClientBlocksNoOther(t *testing.T) {
 		time.Sleep(time.Minute)
 		s.wantWithinBudget(1_000_000)
 		s.wantNoLosses()
-	})
-}
-
-func TestDroppedWriteIsCountedAndAvoided(t *testing.T) {
-	underBudget(t, func(t *testing.T, s *served) {
-		s.peer().do(eachElement(4, 1_500_000, "redis.call('RPUSH', 'q', v)"), "$-1")
-		worker := s.peer().sendAndSettle("LPOP q")
-		s.peer().sendAndSettle("LINDEX q 0")
-		s.peer().sendAndSettle("LINDEX q 0")
-		s.peer().do("LPOP q", "(1500000)")
-		synctest.Wait()
-		if s.Evicted() == 0 || s.DroppedWrites() != 0 {
-			t.Errorf("%d clients were evicted, %d without a write's reply; want only readers", s.Evicted(), s.DroppedWrites())
-		}
-		worker.want("(1500000)")
-
-		s.peer().do("RPUSH q x", ":3")
-		s.peer().do("SETRANGE k 2399999 x", ":2400000")
-		s.peer().sendAndSettle("LPOP q 2")
-		s.peer().sendAndSettle("GETDEL k")
-		time.Sleep(2 * flow.LonePatience)
-		if s.Evicted() != 3 || s.DroppedWrites() != 1 {
-			t.Errorf("%d clients were evicted, %d without a write's reply; want both readers and one worker", s.Evicted(), s.DroppedWrites())
-		}
 	})
 }
 

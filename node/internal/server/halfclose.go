@@ -6,6 +6,8 @@ import (
 	"io"
 	"os"
 	"time"
+
+	"github.com/redoubtdb/redoubt/internal/base/broken"
 )
 
 // A client's input may end while its command waits for a search or a hold. Reads then return at once, so the engine
@@ -13,7 +15,7 @@ import (
 // them within halfCloseGrace. It stops at a blocking pop, which could take an element pushed after the client has left.
 //
 // A client whose input ends while it waits for a budget has probably timed out, and would never get a write's reply.
-// So its reads still run, but it stops at its first write.
+// So its reads still run, but it stops at its first write, or when it would have to move to another node.
 
 func (b *batch) halfClosed() bool { return !b.finishBy.IsZero() }
 
@@ -22,13 +24,16 @@ func (b *batch) giveUp() { b.gaveUp, b.finishBy = true, time.Now().Add(halfClose
 
 // mustStopAt reports whether a half-closed connection ends before a command.
 func (c *conn) mustStopAt(args [][]byte) bool {
-	return c.session.IsBlockingPop(args) || c.gaveUp && c.session.MayWrite(args)
+	if c.gaveUp && broken.Is(broken.AbandonedRuns) {
+		return false
+	}
+	return c.session.IsBlockingPop(args) || (c.gaveUp && c.session.MayWrite(args))
 }
 
 // errNotRun is for a client that has only closed its sending side, and still reads.
 const errNotRun = "ERR the connection was half-closed while it waited for the node; this command and later ones have not run"
 
-// stopHalfClosed ends the conversation before the command for which mustStopAt holds.
+// stopHalfClosed ends the conversation before the command for which mustStopAt holds, or instead of a move.
 func (c *conn) stopHalfClosed() error {
 	if !c.gaveUp {
 		return io.EOF

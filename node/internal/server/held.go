@@ -40,7 +40,7 @@ func keep(seq uint64, reply []byte, whole int) heldReply {
 	return heldReply{seq: seq, b: b, buffer: &b}
 }
 
-// cut returns what is left of h after a write of n bytes. h must be delivered afterwards: the rest takes over its
+// cut returns what is left of h after a write of n bytes. h must be released afterwards: the rest takes over its
 // buffer and message unless it is a copy.
 func (h *heldReply) cut(n int) heldReply {
 	if len(h.b) <= maxBatchReply && h.message == nil {
@@ -53,20 +53,42 @@ func (h *heldReply) cut(n int) heldReply {
 }
 
 // count accounts for a reply that is held from now on.
-func (o *output) count(h heldReply) {
+func (o *output) count(h heldReply) { o.exchange(h) }
+
+// exchange accounts for a reply that replaces others. It charges only the difference, because gates and operators
+// must see neither both nor none.
+func (o *output) exchange(h heldReply, replaced ...heldReply) {
+	length, size, pushed := totalOf(replaced)
+	o.heldSize += int64(len(h.b)) - length
+	o.countPushed(h.pushed - pushed)
+	o.charge(h.size() - size)
+}
+
+func totalOf(replies []heldReply) (length, size int64, pushed int) {
+	for _, h := range replies {
+		length += int64(len(h.b))
+		size += h.size()
+		pushed += h.pushed
+	}
+	return length, size, pushed
+}
+
+// countMade is count for a part of a batch's whole bytes, which have counted as being made until now. Only the
+// connection's goroutine calls it.
+func (o *output) countMade(h heldReply, whole int) {
+	a := o.owner.account()
+	if a == nil || whole <= flow.SmallReplies {
+		o.count(h)
+		return
+	}
 	o.heldSize += int64(len(h.b))
-	o.charge(h.size())
-	o.countPushed(h.pushed)
+	a.HandOver(h.size())
 }
 
 // uncount undoes count.
 func (o *output) uncount(replies ...heldReply) {
-	size, pushed := int64(0), 0
-	for _, h := range replies {
-		o.heldSize -= int64(len(h.b))
-		size += h.size()
-		pushed += h.pushed
-	}
+	length, size, pushed := totalOf(replies)
+	o.heldSize -= length
 	o.countPushed(-pushed)
 	o.charge(-size)
 }
@@ -103,11 +125,45 @@ func (o *output) dropWrite() {
 	o.writeEnd = math.MaxInt64
 }
 
+// noteOwed tells the account whether a write's reply keeps large replies from being evicted. A short one that only waits
+// for its commit does not: the client's socket will take it.
+func (o *output) noteOwed() {
+	if a := o.owner.account(); a != nil {
+		ahead := o.owedAhead()
+		a.SendsWrite(ahead > flow.SmallReplies || (ahead > 0 && o.unread > flow.SmallReplies))
+	}
+}
+
+// owedAhead is how many bytes the client must still get until it has the reply to its last write.
+func (o *output) owedAhead() int64 {
+	received := o.written.Load()
+	if o.socket.written == received {
+		received -= o.socket.unacknowledged
+	}
+	return o.writeEnd - max(received, 0)
+}
+
+// socketState is what an output's socket still held when so many bytes had been written.
+type socketState struct{ written, unacknowledged int64 }
+
 // owesWrite reports whether the client may still lack the reply to a write. It takes the lock.
 func (o *output) owesWrite() bool {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	return o.writeEnd > o.written.Load()
+	o.noteOwed() // a long write may have passed that reply
+	return o.owedAhead() > 0
+}
+
+// mayLoseWrite reports whether closing the connection could lose the reply to a write. That includes one in the socket,
+// which a reset discards as soon as the client sends anything more. Any goroutine may call it.
+func (c *conn) mayLoseWrite() bool {
+	o := c.out
+	o.mu.Lock()
+	if o.writeEnd > 0 {
+		o.socket = socketState{o.written.Load(), int64(c.unacknowledged())}
+	}
+	o.mu.Unlock()
+	return o.owesWrite()
 }
 
 // unreadSize is how many bytes wait for the client, and not for a commit. It takes the lock.

@@ -18,7 +18,7 @@ import (
 const loginBuffer = 4 << 10
 
 const (
-	// longWait is the wait for a request's memory after which its client may have timed out.
+	// longWait is the wait without reading after which its client may have timed out.
 	longWait = 500 * time.Millisecond
 	// endFollows is how soon after such a request the end of the input arrives, if its client has left.
 	endFollows = 2 * time.Millisecond
@@ -134,8 +134,14 @@ func (c *conn) checkAbandoned() error {
 		return nil
 	}
 	w.delayed = false
+	return c.checkInputEnded(0)
+}
+
+// checkInputEnded follows a long wait in which the connection was not read, before command number next. It finds out
+// whether the client has left meanwhile.
+func (c *conn) checkInputEnded(next int) error {
 	c.alone()
-	c.keepRest(0)
+	c.keepRest(next)
 	c.Sleep(time.Now().Add(endFollows))
 
 	var err error

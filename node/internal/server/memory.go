@@ -1,6 +1,7 @@
 package server
 
 import (
+	"github.com/redoubtdb/redoubt/node/internal/engine"
 	"github.com/redoubtdb/redoubt/node/internal/flow"
 	"github.com/redoubtdb/redoubt/node/internal/forward/mux"
 )
@@ -35,6 +36,10 @@ func (c *conn) weigh() {
 	}
 	var making int64
 	if c.batch != nil {
+		// The batch comes from a pool, so its buffer may have grown for another client, and has passed no gate.
+		if c.hasSpareBuffer() && !c.srv.memory.Loose(int64(cap(c.w.B))) {
+			c.w.B = nil
+		}
 		var requests int64
 		requests, making = c.batch.memory()
 		input += requests
@@ -72,9 +77,21 @@ func (c *conn) trim() {
 // for another client's large reply, and would count against this client for as long as it waits.
 // A fresh read keeps its buffer: it usually waits for one etcd round trip, and would allocate one for every reply.
 func (c *conn) dropSpareBuffer() {
-	if len(c.w.B) == 0 && cap(c.w.B) > waitingBuffer {
+	if c.hasSpareBuffer() {
 		c.w.B = nil
 		c.weigh()
+	}
+}
+
+func (b *batch) hasSpareBuffer() bool { return len(b.w.B) == 0 && cap(b.w.B) > waitingBuffer }
+
+// adopt takes over what the engine has charged for a reply, which is now in the batch.
+func (c *conn) adopt(charged engine.Charge) {
+	c.mem.Adopt(charged.Bytes)
+	c.weigh()
+	if charged.Owed {
+		c.mem.MakesWrite(true)
+		c.srv.memory.AddOwed(-charged.Bytes)
 	}
 }
 

@@ -2,18 +2,20 @@ package server
 
 import (
 	"errors"
+	"fmt"
 	"strconv"
 	"time"
 
 	"github.com/redoubtdb/redoubt/internal/base/large"
 	"github.com/redoubtdb/redoubt/node/internal/engine"
+	"github.com/redoubtdb/redoubt/node/internal/flow"
 	"github.com/redoubtdb/redoubt/node/internal/forward/channel"
 	"github.com/redoubtdb/redoubt/node/internal/forward/resume"
 )
 
 const (
 	// moveWithin is how long a client may take for the replies that it is owed when it has to go
-	// on elsewhere.
+	// on elsewhere, unless one is to a write.
 	moveWithin = 2 * time.Second
 	// moveMost is how many bytes of a client that were not executed go with it.
 	moveMost = 64 << 20
@@ -44,27 +46,46 @@ func (s *Server) Stay() {
 // EndOfTerm ends the conversations of those who have come to the primary and are still here, after
 // a while if they may be moving on.
 func (s *Server) EndOfTerm() {
-	end := func() {
-		s.each(func(c *conn) {
-			if c.forPrimary.Load() {
-				c.out.end(errMoved)
-			}
-		})
-	}
 	if !s.moving.Load() {
-		end()
+		s.endPrimarysClients(errMoved, false)
 		return
 	}
+
 	term := s.terms.Load()
-	s.wg.Go(func() {
+	stillOverAfter := func(d time.Duration) bool {
 		select {
-		case <-time.After(moveWithin):
-			if s.terms.Load() == term { // the clients of a later term have a deadline of their own
-				end()
-			}
+		case <-time.After(d):
+			return s.terms.Load() == term // the clients of a later term have a deadline of their own
 		case <-s.ctx.Done():
+			return false
+		}
+	}
+	s.wg.Go(func() {
+		// The next primary cannot repeat every large reply, so a worker that still reads its job gets more time here.
+		if !stillOverAfter(moveWithin) || !s.endPrimarysClients(errMoved, true) {
+			return
+		}
+		if stillOverAfter(flow.WritePatience - moveWithin) {
+			s.endPrimarysClients(errMovedLate, false)
 		}
 	})
+}
+
+// errMovedLate: the client did not read the reply to a write in time after a planned failover.
+var errMovedLate = fmt.Errorf("%w, and the client has not read its replies", errMoved)
+
+// endPrimarysClients closes those that have come to the primary, and reports whether it has spared any for their writes.
+func (s *Server) endPrimarysClients(why error, spareWrites bool) (spared bool) {
+	s.each(func(c *conn) {
+		switch {
+		case !c.forPrimary.Load():
+		case spareWrites && c.mayLoseWrite():
+			spared = true
+		default:
+			c.out.end(why)
+		}
+	})
+	return spared
 }
 
 // wakeToMove ends the reading of a client that says nothing.
@@ -86,6 +107,9 @@ func (c *conn) move(next int) error {
 	c.alone()
 	c.session.LeaveGate()
 	c.stopWaitingForInput()
+	if c.batch != nil && c.gaveUp {
+		return c.stopHalfClosed() // the next primary would not know that the client has left, and would run its writes
+	}
 	if c.rd.Discarding() { // the next primary would take the rest of the request for commands
 		return errors.Join(errMoved, c.out.wait())
 	}

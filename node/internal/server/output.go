@@ -41,6 +41,7 @@ type output struct {
 	heldSize int64
 	written  atomic.Int64       // bytes that the client has ever taken
 	writeEnd int64              // the value of written at which it has the reply to its last write, or more
+	socket   socketState        // see conn.mayLoseWrite
 	muted    bool               // pushes are dropped
 	stalled  bool               // the loop continues a write to a stream, in place of the second goroutine
 	ready    int32              // how many of held wait for the client alone
@@ -110,7 +111,7 @@ func (o *output) speak(nc net.Conn, l *loop) {
 // send takes the replies of one batch, executed in generation gen. b may be reused then, unless it
 // is longer than maxBatchReply: what is held of it is not copied.
 func (o *output) send(b []byte, marks []mark, g *engine.Commits, gen uint64) error {
-	free, err := o.take(b, marks, g, gen, false)
+	free, err := o.take(b, marks, g, gen, 0)
 	if err != nil {
 		return err
 	}
@@ -118,11 +119,12 @@ func (o *output) send(b []byte, marks []mark, g *engine.Commits, gen uint64) err
 }
 
 // take is the part of send that does not wait for the client: it holds back what
-// has to wait for a commit and returns how much of b has not, for flush. wrote says that b has the reply to a write.
-func (o *output) take(b []byte, marks []mark, g *engine.Commits, gen uint64, wrote bool) (free int, err error) {
+// has to wait for a commit and returns how much of b has not, for flush. The last reply to a write ends within upToWrite
+// bytes of b; 0: it has none.
+func (o *output) take(b []byte, marks []mark, g *engine.Commits, gen uint64, upToWrite int) (free int, err error) {
 	o.mu.Lock()
-	if wrote {
-		o.writeEnd = o.written.Load() + o.heldSize + int64(len(b))
+	if upToWrite > 0 {
+		o.writeEnd = o.written.Load() + o.heldSize + int64(upToWrite)
 	}
 	if o.err != nil {
 		o.mu.Unlock()
@@ -143,11 +145,12 @@ func (o *output) take(b []byte, marks []mark, g *engine.Commits, gen uint64, wro
 			h.extra = cap(b) - len(b)
 		}
 		o.held = append(o.held, h)
-		o.count(h)
+		o.countMade(h, len(b))
 		start = m.end
 	}
 	o.held = append(o.held, late...)
 	o.findReady()
+	o.noteOwed()
 	if err = o.judge(int64(free)); err == nil {
 		o.writing = o.writing || free > 0 // what is held must not overtake it
 		o.see()
@@ -178,6 +181,7 @@ func (o *output) flush(b []byte) error {
 		if len(b) > maxBatchReply { // what is written stays in memory with the rest
 			h.extra = max(cap(b)-len(rest)-int(o.heldSize), 0)
 		}
+		o.countMade(h, len(b))
 		o.putBack(h)
 		o.judge(0)
 	} else if o.watch != nil && !o.watch.softAt.IsZero() {
@@ -234,6 +238,7 @@ func (o *output) wrote(n int, err error) error {
 	if err != nil {
 		o.fail(writeError{err})
 	}
+	o.correctWriteEnd()
 	o.see()
 	return o.err
 }
@@ -271,9 +276,10 @@ func (o *output) sendReleased(joined []byte) []byte {
 		sent, err := o.nc.WriteNow(h.b)
 		o.mu.Lock()
 		if err == nil && sent < len(h.b) && o.err == nil {
-			o.putBack(h.cut(sent))
+			o.deliveredPart(h, sent)
+		} else {
+			o.delivered(h)
 		}
-		o.delivered(h)
 		if o.wrote(sent, err) == nil {
 			o.judge(0)
 		}
@@ -295,39 +301,56 @@ func (o *output) next(n int, joined *[]byte) heldReply {
 		*joined = append(*joined, h.b...)
 	}
 	all := heldReply{b: *joined}
-	o.count(all) // first, or the budget would seem to have room for a moment
-	o.uncount(o.held[:n]...)
+	o.exchange(all, o.held[:n]...)
 	for _, h := range o.held[:n] {
 		o.release(h)
 	}
 	return all
 }
 
-// delivered accounts for h having been written, or put back.
+// delivered accounts for h having been written.
 func (o *output) delivered(h heldReply) {
 	o.unread -= int64(len(h.b))
 	o.uncount(h)
 	o.release(h)
+}
+
+// correctWriteEnd follows a write. writeEnd is too high if a write was in progress when it was set.
+func (o *output) correctWriteEnd() {
 	if o.heldSize == 0 && o.err == nil {
-		o.writeEnd = 0 // it is too high if a write was in progress when it was set
+		o.writeEnd = min(o.writeEnd, o.written.Load())
 	}
+	o.noteOwed()
+}
+
+// deliveredPart accounts for n bytes of h having been written, and puts back the rest.
+func (o *output) deliveredPart(h heldReply, n int) {
+	rest := h.cut(n)
+	o.exchange(rest, h)
+	o.putBack(rest)
+	o.unread -= int64(len(h.b))
+	o.release(h)
 }
 
 // remove takes the first n held replies out, which are about to be written.
 func (o *output) remove(n int) {
-	o.held = slices.Delete(o.held, 0, n)
+	if len(o.held)-n > keepHeld { // moving a long list for each write would take quadratic time
+		clear(o.held[:n])
+		o.held = o.held[n:]
+	} else {
+		o.held = slices.Delete(o.held, 0, n)
+	}
 	o.ready -= int32(n)
 	if len(o.held) == 0 && cap(o.held) > keepHeld {
 		o.held = nil
 	}
 }
 
-// putBack holds what the client has not taken of a write, in front, until it takes more.
+// putBack holds what the client has not taken of a write, in front, until it takes more. rest has been counted.
 func (o *output) putBack(rest heldReply) {
 	o.held = slices.Insert(o.held, 0, rest)
 	o.ready++
 	o.unread += int64(len(rest.b))
-	o.count(rest)
 	o.awaitClient()
 }
 
@@ -390,6 +413,7 @@ func (o *output) writeHeld() {
 		h := o.next(n, &joined)
 		err := o.write(h.b)
 		o.delivered(h)
+		o.correctWriteEnd()
 		if err != nil {
 			return
 		}

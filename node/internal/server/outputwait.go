@@ -14,6 +14,13 @@ func (o *output) wait() error {
 	return o.waitFor(func() bool { return o.heldSize == 0 })
 }
 
+// holdsOver reports whether more than limit bytes wait for commits.
+func (o *output) holdsOver(limit int64) bool {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return o.heldSize-o.unread > limit
+}
+
 // waitCommits blocks while more than limit bytes wait for commits, so that a connection that
 // pipelines writes is bounded in memory. What waits for the client is bounded by
 // client-output-buffer-limit and maxmemory-clients alone: it may have more to say before it reads.

@@ -41,7 +41,7 @@ type Server struct {
 	shortage    fileShortage
 	sharedLinks atomic.Int64
 
-	onlyFeeds atomic.Bool // see ServeOnlyFeeds
+	onlyFeeds atomic.Bool // see Drain
 
 	memory  *flow.Budget
 	evictor evictor

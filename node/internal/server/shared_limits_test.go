@@ -64,8 +64,10 @@ func TestLimitsCloseOnlyTheStuckStream(t *testing.T) {
 					}
 					continue
 				}
-				_, _ = io.WriteString(stuck.Conn, "GET k\r\nINCR asked\r\n") // it may be closed by now
-				for cuts() == 0 && other.Get("GET asked") != strconv.Itoa(n) {
+				// The mark is no write, whose unread reply would protect the client.
+				mark := "asked" + strconv.Itoa(n) + "."
+				_, _ = io.WriteString(stuck.Conn, "GET k\r\nCLIENT SETNAME "+mark+"\r\n") // it may be closed by now
+				for cuts() == 0 && !strings.Contains(other.Get("CLIENT LIST"), mark) {
 					continue // until the connection's deadline
 				}
 			}

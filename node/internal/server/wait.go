@@ -7,6 +7,7 @@ import (
 	"os"
 	"time"
 
+	"github.com/redoubtdb/redoubt/internal/base/broken"
 	"github.com/redoubtdb/redoubt/internal/base/large"
 	"github.com/redoubtdb/redoubt/node/internal/engine"
 	"github.com/redoubtdb/redoubt/node/internal/flow"
@@ -93,6 +94,9 @@ func (c *conn) awaitServed(next int, unreadable bool) (retry [][]byte, _ error) 
 		if done := c.session.SearchDone(); done != nil && endOfInput(err) {
 			err = c.awaitHalfClosed(done, nil)
 		}
+		if err != nil && !errors.Is(err, os.ErrDeadlineExceeded) && broken.Is(broken.AbandonedRuns) {
+			err = c.awaitWake()
+		}
 		why := engine.Woken
 		switch {
 		case errors.Is(err, os.ErrDeadlineExceeded):
@@ -141,8 +145,8 @@ func (c *conn) awaitTurn(next int, unreadable bool) error {
 	var err error
 	for err == nil && !c.halfClosed() {
 		switch {
-		case c.rd.Buffered() >= longCommand && c.rd.Needs() > 0 && c.out.idle():
-			err = c.awaitWake() // without such replies, TCP holds the client back at no cost
+		case c.rd.Buffered() >= longCommand && c.rd.Needs() > 0 && (c.out.idle() || c.session.WaitsForLog()):
+			err = c.awaitWake() // no such replies are in the way, so TCP holds the client back at no cost
 		case c.rd.Saturated(), c.rd.NearLimit(): // this wait is not the client's fault, so it must not reach its limit
 			err = c.awaitReader()
 		default:
@@ -203,11 +207,11 @@ func (c *conn) answer(a *engine.Answer, err error) error {
 		err = errOutputLimit
 	}
 	if a.Retry != nil || a.Over {
-		c.srv.memory.AddReplies(-a.Charged)
+		c.srv.engine.Flow.Release(a.Charged)
 		a.Answered()
 		return err
 	}
-	c.wrote = a.Wrote
+	c.wrote, c.afterWrite = a.Wrote, 0
 	if len(a.Reply) > cap(c.w.B) && len(c.w.B) == 0 {
 		c.w.B = a.Reply
 	} else {
@@ -215,8 +219,7 @@ func (c *conn) answer(a *engine.Answer, err error) error {
 	}
 	c.mark(a.Seq)
 	c.confirm(a.Confirmation)
-	c.weigh()
-	c.srv.memory.AddReplies(-a.Charged)
+	c.adopt(a.Charged)
 	free, dropped := c.hold(a.Batch, err)
 	if dropped != nil {
 		return dropped

@@ -44,7 +44,8 @@ type Schema struct {
 	NoOffsets   bool             // queries may not depend on the positions of words
 
 	byName map[string]*Field
-	valkey bool // it has an option that needs level.ValkeyIndexes
+	skips  []int // for each SKIPINITIALSCAN, the number of arguments that follow it
+	valkey bool  // it has an option that needs level.ValkeyIndexes
 }
 
 // Field returns the field that queries know by a name, or nil.

@@ -1,6 +1,7 @@
 package schema
 
 import (
+	"slices"
 	"strings"
 	"unicode"
 
@@ -10,7 +11,8 @@ import (
 // readValkeyOption reads an option of an index that valkey-search has. It means the same in both dialects.
 func (s *Schema) readValkeyOption(option string, a *Args) {
 	switch s.valkey = true; option {
-	case "SKIPINITIALSCAN": // every node derives the index from all its keys, and cannot know which are older
+	case "SKIPINITIALSCAN":
+		s.skips = append(s.skips, len(a.Rest()))
 	case "NOSTOPWORDS":
 		s.StopWords, s.OwnStopWords = nil, true
 	case "WITHOFFSETS", "NOOFFSETS":
@@ -28,6 +30,24 @@ func (s *Schema) readValkeyOption(option string, a *Args) {
 	default:
 		a.Unknown()
 	}
+}
+
+// SkipsExistingKeys reports whether the definition has SKIPINITIALSCAN. That has no effect on the index: every node
+// derives it from all its keys, and cannot know which are older. So FT.CREATE requires that there are none.
+func (s *Schema) SkipsExistingKeys() bool { return len(s.skips) > 0 }
+
+// WithExistingKeys returns a definition without SKIPINITIALSCAN. An invalid one is returned as it is.
+func WithExistingKeys(args []string) []string {
+	s, err := Parse(args)
+	if err != nil {
+		return args
+	}
+	args = slices.Clone(args)
+	for _, following := range s.skips {
+		at := len(args) - following - 1
+		args = slices.Delete(args, at, at+1)
+	}
+	return args
 }
 
 func (f *Field) acceptsInValkey(word string) bool {

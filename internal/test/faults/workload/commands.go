@@ -74,9 +74,6 @@ func (o *operations) send(w Workload, c *Client, key string, write bool, command
 	}
 	c.env.reportError(w.Name(), r, fmt.Sprint(commands))
 	asked := &request{commands}
-	if o.saysNothing(key, asked, r) {
-		return r
-	}
 	if write {
 		o.addWrite(key, r, asked, asked.answer(r.Value))
 	} else {

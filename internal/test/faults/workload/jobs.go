@@ -12,6 +12,7 @@ import (
 
 // Jobs runs a job queue alongside clients that keep the nodes' maxmemory-clients full. It counts the jobs: each one that
 // was pushed is delivered or still queued, unless a pop's connection was closed. All of its clients read promptly.
+// It also checks that waiting is fair, ends with its client and changes no reply (jobs_waits.go).
 //
 // Replies take memory mostly while they wait for a commit, so commits must take some milliseconds. All omits this
 // workload, because it needs nodes with such a small budget.
@@ -19,12 +20,15 @@ type Jobs struct {
 	env    *Env
 	budget int
 	books
+	*waitHistory
 
 	operations, delivered, unanswered, waits atomic.Int64
 }
 
 // NewJobs returns the workload for nodes whose maxmemory-clients is budget bytes. Its values grow with that.
-func NewJobs(env *Env, budget int) *Jobs { return &Jobs{env: env, budget: budget} }
+func NewJobs(env *Env, budget int) *Jobs {
+	return &Jobs{env: env, budget: budget, waitHistory: newWaitHistory()}
+}
 
 // jobsClients has one step of each client.
 var jobsClients = []func(*Jobs, context.Context, *Client, *session){
@@ -33,7 +37,7 @@ var jobsClients = []func(*Jobs, context.Context, *Client, *session){
 	(*Jobs).read, (*Jobs).read, (*Jobs).read, (*Jobs).read, (*Jobs).read, (*Jobs).read,
 	(*Jobs).upload, (*Jobs).upload,
 	(*Jobs).publish, (*Jobs).listen, (*Jobs).listen,
-	(*Jobs).observe,
+	(*Jobs).observe, (*Jobs).countOvertakers, (*Jobs).giveUp,
 }
 
 // Name is "jobs".
@@ -163,6 +167,7 @@ func (w *Jobs) push(_ context.Context, c *Client, s *session) {
 	w.book(queue).push(ids)
 	r := w.exchange(s, command)[0]
 	w.book(queue).pushed(ids, r)
+	w.notePush(queue, ids, r)
 	if r.Outcome == Unknown {
 		w.unanswered.Add(1)
 	}
@@ -172,16 +177,22 @@ func (w *Jobs) push(_ context.Context, c *Client, s *session) {
 func (w *Jobs) work(_ context.Context, c *Client, s *session) {
 	queue := w.key("queue")
 	pop := Cmd("RPOP", queue)
-	commands := [][][]any{
-		{Cmd("BRPOP", queue, 0.3)},
-		{Cmd("BLMPOP", 0.05, 1, queue, "RIGHT")},
-		{Cmd("EVAL", "return redis.call('RPOP', KEYS[1])", 1, queue)},
-		{pop},
-		{pop, pop, pop},
-	}[c.Rand.IntN(5)]
+	ways := []struct {
+		commands [][]any
+		timeout  time.Duration
+	}{
+		{[][]any{Cmd("BRPOP", queue, 0.3)}, 300 * time.Millisecond},
+		{[][]any{Cmd("BLMPOP", 0.05, 1, queue, "RIGHT")}, 50 * time.Millisecond},
+		{[][]any{Cmd("BRPOP", queue, 0.01)}, 10 * time.Millisecond},
+		{[][]any{Cmd("EVAL", "return redis.call('RPOP', KEYS[1])", 1, queue)}, 0},
+		{[][]any{pop}, 0},
+		{[][]any{pop, pop, pop}, 0},
+	}
+	way := ways[c.Rand.IntN(len(ways))]
 
-	for _, r := range w.exchange(s, commands...) {
+	for _, r := range w.exchange(s, way.commands...) {
 		id := unpadded(s, r.Value)
+		w.notePop(queue, id, way.timeout, r)
 		if err := w.book(queue).removed(r, id); err != nil {
 			s.report("%s: %v", queue, err)
 		}
@@ -257,7 +268,8 @@ func (w *Jobs) observe(ctx context.Context, c *Client, s *session) {
 // and small commands each have some room beyond it.
 func (w *Jobs) mostMemory() int64 { return int64(3 * w.budget) }
 
-// Check compares what is left in each queue with what was pushed and delivered.
+// Check compares what is left in each queue with what was pushed and delivered, and checks the replies and the
+// abandoned writes of clients that have waited.
 func (w *Jobs) Check(ctx context.Context, c *Client) error {
 	for queue, book := range w.byQueue {
 		var left []string
@@ -275,6 +287,9 @@ func (w *Jobs) Check(ctx context.Context, c *Client) error {
 		if err := book.compare(left); err != nil {
 			w.env.Report(w.Name(), "%s: %v", queue, err)
 		}
+		if err := w.checkEmptyReplies(queue, left); err != nil {
+			w.env.Report(w.Name(), "%s: %v", queue, err)
+		}
 	}
-	return nil
+	return w.checkDepartures(ctx, c)
 }

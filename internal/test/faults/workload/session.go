@@ -19,6 +19,7 @@ type session struct {
 	env      *Env
 	workload string
 	node     string
+	addr     string
 	process  int
 	nc       net.Conn
 	rd       *bufio.Reader
@@ -65,7 +66,7 @@ func (e *Env) openSession(ctx context.Context, workload string, t Target) *sessi
 	if err != nil {
 		return nil
 	}
-	s := &session{env: e, workload: workload, node: t.ID, process: e.newProcess(), nc: nc, rd: bufio.NewReader(nc)}
+	s := &session{env: e, workload: workload, node: t.ID, addr: t.Addr, process: e.newProcess(), nc: nc, rd: bufio.NewReader(nc)}
 	if !s.ping() {
 		nc.Close()
 		return nil

@@ -66,6 +66,12 @@ type signature struct {
 	err  error
 }
 
+// mismatch is a login whose token was signed by none of the keys that an operator has given.
+type mismatch struct {
+	issuer idtoken.Issuer
+	at     time.Time
+}
+
 // Verifier checks tokens. It is safe for concurrent use.
 type Verifier struct {
 	Requests Requests
@@ -76,12 +82,14 @@ type Verifier struct {
 	users    map[string]*idtoken.Acceptor // replaced as a whole
 	issuers  map[string]fetched           // by idtoken.Issuer.ID
 	verified map[[sha256.Size]byte]signature
+	// mismatches has, by user, the last token that only its issuer's given keys have refused.
+	mismatches map[string]mismatch
 }
 
 // NewVerifier returns a Verifier without users.
 func NewVerifier() *Verifier {
 	return &Verifier{
-		Requests: newRequests(), verified: map[[sha256.Size]byte]signature{},
+		Requests: newRequests(), verified: map[[sha256.Size]byte]signature{}, mismatches: map[string]mismatch{},
 		verifying: make(chan struct{}, max(1, runtime.GOMAXPROCS(0)/2)), // as for TLS handshakes
 	}
 }
@@ -162,7 +170,33 @@ func (v *Verifier) Check(name, text string, now time.Time) Verdict {
 	if verdict.AwaitsKeys {
 		v.Requests.add(user.Issuer.ID())
 	}
+	if wrongClaims == nil && user.Issuer.Static() {
+		v.mu.Lock()
+		v.mismatches[name] = mismatch{user.Issuer, now}
+		v.mu.Unlock()
+	}
 	return verdict
+}
+
+// KeyMismatches returns, by the URL of an issuer with given keys, how long ago a token was refused for its signature alone.
+// Nothing fetches such keys, so this is the only sign of a rotation. A successful login does not clear it, because
+// tokens with the old key stay in use for a while. New keys do.
+func (v *Verifier) KeyMismatches(now time.Time) map[string]time.Duration {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	maps.DeleteFunc(v.mismatches, func(name string, m mismatch) bool {
+		user := v.users[name]
+		return user == nil || user.Issuer.URL != m.issuer.URL || !bytes.Equal(user.Issuer.Keys, m.issuer.Keys)
+	})
+
+	ages := map[string]time.Duration{}
+	for _, m := range v.mismatches {
+		age := now.Sub(m.at)
+		if other, seen := ages[m.issuer.URL]; !seen || age < other {
+			ages[m.issuer.URL] = age
+		}
+	}
+	return ages
 }
 
 // HasNewKeys reports whether another Check is worth its time, after a verdict that awaits keys. It is quick.

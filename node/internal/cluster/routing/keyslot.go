@@ -33,11 +33,7 @@ const maxScratchKeys = 64
 // KeysOf returns the keys and shard channels of a request, valid until the next call. If they cannot be
 // found, the command's handler reports the error.
 func (r *Router) KeysOf(cmd *command.Command, args [][]byte) []command.KeyPos {
-	find := cmd.AppendKeys
-	if cmd.GetKeys != nil {
-		find = cmd.GetKeys // it reads the options as the handler does
-	}
-	keys, err := find(r.keys[:0], args)
+	keys, err := cmd.AppendKeys(r.keys[:0], args)
 	if cap(keys) <= maxScratchKeys {
 		r.keys = keys
 	}

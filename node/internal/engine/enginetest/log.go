@@ -3,7 +3,6 @@
 package enginetest
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"slices"
@@ -13,6 +12,7 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/node/internal/engine"
+	"github.com/redoubtdb/redoubt/node/internal/flow"
 	"github.com/redoubtdb/redoubt/node/resp"
 	"github.com/redoubtdb/redoubt/wal"
 )
@@ -21,7 +21,8 @@ import (
 // is held.
 type Log struct {
 	Corked atomic.Bool // the last argument of Cork
-	Filled atomic.Bool // once set, the log stays full
+	// Filled and Throttled close the gates of the queue and of the head.
+	Filled, Throttled atomic.Bool
 
 	stalled atomic.Bool
 
@@ -117,19 +118,13 @@ func (l *Log) Stall() {
 	l.stalled.Store(true)
 }
 
-// Full implements engine.Term.
-func (l *Log) Full() bool { return l.Filled.Load() }
+// QueueState implements engine.Term.
+func (l *Log) QueueState() flow.State { return stateOf(&l.Filled) }
 
-// Overdue implements engine.Term.
-func (l *Log) Overdue(time.Time) bool { return false }
+// HeadState implements engine.Term.
+func (l *Log) HeadState(time.Time) flow.State { return stateOf(&l.Throttled) }
 
-// WaitRoom implements engine.Term.
-func (l *Log) WaitRoom(ctx context.Context, _ time.Time) error {
-	if l.Full() {
-		<-ctx.Done()
-	}
-	return ctx.Err()
-}
+func stateOf(closed *atomic.Bool) flow.State { return flow.OpenIf(!closed.Load()) }
 
 // Hold leaves what is added from now on uncommitted.
 func (l *Log) Hold() {
@@ -145,7 +140,7 @@ func (l *Log) Release() {
 	l.held = false
 	l.commit()
 	l.stalled.Store(false)
-	l.e.Flow.Pops.Signal()
+	l.e.Flow.Committed()
 }
 
 // Refuse makes Admit answer err.

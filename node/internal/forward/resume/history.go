@@ -88,7 +88,13 @@ func (h *history) trim(offset uint64) {
 		h.dead -= len(h.blocks[n])
 		iobuf.Put(h.blocks[n])
 	}
-	if h.blocks = slices.Delete(h.blocks, 0, n); left == 0 && cap(h.blocks) > idleBlocks {
+	if len(h.blocks)-n > idleBlocks { // moving a long list for each confirmation would take quadratic time
+		clear(h.blocks[:n])
+		h.blocks = h.blocks[n:]
+	} else {
+		h.blocks = slices.Delete(h.blocks, 0, n)
+	}
+	if left == 0 && cap(h.blocks) > idleBlocks {
 		h.blocks = nil
 	}
 }

@@ -49,3 +49,23 @@ func TestHistoryMatchesItsStream(t *testing.T) {
 		}
 	}
 }
+
+// A relay trims a long pipeline bit by bit, as its commands are confirmed.
+func TestTrimmingMovesFewBlocks(t *testing.T) {
+	const blocks = 1000
+	var h history
+	h.add(make([]byte, blocks*blockSize))
+	moved := 0
+	for i := 1; i < blocks; i++ {
+		last := &h.blocks[len(h.blocks)-1]
+		h.trim(uint64(i * blockSize))
+		if last != &h.blocks[len(h.blocks)-1] {
+			moved += len(h.blocks)
+		}
+	}
+
+	h.trim(h.end)
+	if moved > blocks || h.blocks != nil {
+		t.Errorf("%d blocks were moved %d times, and a list for %d is left", blocks, moved, cap(h.blocks))
+	}
+}

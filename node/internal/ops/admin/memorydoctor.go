@@ -20,7 +20,7 @@ func (r *memoryReport) diagnose() string {
 		add("Peak: the heap once held %s, now it is %s. Freed memory is returned to the operating system gradually; MEMORY PURGE does it at once.", Human(r.peak), Human(r.heap))
 	}
 	if most(r.rss, r.system) {
-		add("Size: the process has %s of the %s that it may use. A larger machine, or CONFIG SET maxmemory, keeps it from being killed.", Human(r.rss), Human(uint64(r.system)))
+		add("Size: the process has %s of the %s that it may use. A larger machine, or a lower maxmemory, keeps it from being killed.", Human(r.rss), Human(uint64(r.system)))
 	}
 	if free := r.resident - r.active; free > r.heap/2 && free > doctorLeast {
 		add("Free spans: %s are kept for reuse. MEMORY PURGE returns them to the operating system.", Human(free))

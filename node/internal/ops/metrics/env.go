@@ -54,6 +54,7 @@ type Env struct {
 	MaxClients        func() int64
 	WaitingForMemory  func() int
 	ClientWaits       func() uint64
+	LongestWaits      func() map[string]time.Duration // by budget; it always has all budgets
 	DroppedWrites     func() uint64
 	TLSFailures       func() uint64
 	CertificateExpiry func() time.Time // called only with Config.TLS

@@ -96,6 +96,11 @@ func New(r prometheus.Registerer, cfg Config, env Env) *Metrics {
 	gauge("clients_waiting_for_memory", "Clients that wait for room in maxmemory-clients. All that are blocked on one key count as one.", func() float64 { return float64(env.WaitingForMemory()) })
 	counter("client_waits_total", "Times that a client had to wait for a shared budget, such as maxmemory-clients.", env.ClientWaits)
 	counter("dropped_write_replies_total", "Connections that were closed at a limit before they had the reply to a write.", env.DroppedWrites)
+	for budget := range env.LongestWaits() {
+		ofBudget := readings{prometheus.WrapRegistererWith(prometheus.Labels{"budget": budget}, r)}
+		ofBudget.gauge("longest_client_wait_seconds", "Longest wait for a shared budget that still lasts, or has ended in about the last minute. A replica reports only client_memory.",
+			func() float64 { return env.LongestWaits()[budget].Seconds() })
+	}
 	return m
 }
 

@@ -1,5 +1,7 @@
 package tracking
 
+import "github.com/redoubtdb/redoubt/node/acl"
+
 // State is what CLIENT TRACKING has set for one client. It is nil while tracking is off.
 type State struct {
 	client   Client
@@ -11,7 +13,8 @@ type State struct {
 	noLoop   bool
 	caching  bool // CLIENT CACHING applies to the next command
 	prefixes map[string]struct{}
-	memory   int64 // of prefixes
+	memory   int64     // of prefixes
+	cachedAs *acl.User // the oldest rules under which the client may have filled its cache
 }
 
 // prefixOverhead is the memory that is counted for a prefix, apart from its bytes.

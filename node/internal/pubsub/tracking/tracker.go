@@ -1,8 +1,8 @@
 // Package tracking implements client-side caching: CLIENT TRACKING and its invalidation messages.
 //
 // By default, a client gets one invalidation for a key that it has read, and must read the key again to get
-// another. In broadcast mode it gets one for every change under its prefixes, collected per unit. As in Redis,
-// keys are tracked by name, whatever their database.
+// another. In broadcast mode it gets one for every change under its prefixes, collected per unit, but only
+// for keys that its user may read. As in Redis, keys are tracked by name, whatever their database.
 //
 // The engine's lock guards everything here. The engine reports a read before it releases the lock, and a change
 // within the unit that makes it, so no change is missed. Invalidations are sent through package push: after the
@@ -13,6 +13,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/redoubtdb/redoubt/node/acl"
 	"github.com/redoubtdb/redoubt/node/command"
 	"github.com/redoubtdb/redoubt/node/internal/pubsub/push"
 	"github.com/redoubtdb/redoubt/node/resp"
@@ -31,6 +32,8 @@ type Env struct {
 type Client interface {
 	push.Recipient
 	ID() int64
+	// User returns its current rules. A change of the rules yields another pointer.
+	User() *acl.User
 	// Subscribed reports whether it is in pub/sub mode.
 	Subscribed() bool
 	// Closing reports whether it has disconnected, or will after its last reply.
@@ -87,8 +90,9 @@ func (t *Tracker) SetMaxKeys(n int64) {
 // start turns tracking on for s.client, or replaces its options. Earlier prefixes are kept.
 func (t *Tracker) start(s *State, prefixes [][]byte) {
 	c := s.client
+	s.cachedAs = c.User()
 	if old := c.State(); old != nil {
-		s.prefixes, s.memory = old.prefixes, old.memory
+		s.prefixes, s.memory, s.cachedAs = old.prefixes, old.memory, old.cachedAs
 	} else if earlier := t.clients[c.ID()]; earlier != nil { // of a resumed connection's last link
 		t.unregister(earlier)
 	}
@@ -194,7 +198,7 @@ func (t *Tracker) sendCollected() {
 					continue
 				}
 			}
-			t.send(s, keys)
+			t.broadcast(s, keys)
 		}
 	}
 	if t.flushed {
@@ -203,6 +207,21 @@ func (t *Tracker) sendCollected() {
 		for _, id := range slices.Sorted(maps.Keys(t.clients)) {
 			t.send(t.clients[id], nil)
 		}
+	}
+}
+
+// broadcast invalidates those of keys that the client's user may read.
+func (t *Tracker) broadcast(s *State, keys []string) {
+	user := s.client.User()
+	readable := user.Readable(keys)
+	if len(readable) < len(keys) && user != s.cachedAs {
+		// The client may have cached a withheld key under its earlier rules, and that copy would stay stale.
+		s.cachedAs = user
+		t.send(s, nil)
+		return
+	}
+	if len(readable) > 0 {
+		t.send(s, readable)
 	}
 }
 

@@ -91,6 +91,24 @@ func (c *Command) RequireLevel(ctx context.Context, needs int) error {
 	})
 }
 
+// CheckCreate fails if the keys of any slot rule out the command, which is an FT.CREATE.
+func (c *Command) CheckCreate(ctx context.Context) error {
+	req := c.Request
+	req.Op = CheckCreate
+	return c.retry(ctx, req, func(req *Request) error {
+		var headers []*Header
+		for _, shard := range c.shards() {
+			p, err := only(ctx, req, c.primary(shard))
+			if err != nil {
+				return err
+			}
+			headers = append(headers, p.Header)
+		}
+		_, _, err := checkHeaders(headers, false)
+		return err
+	})
+}
+
 // Define runs a command that changes the definitions.
 func (c *Command) Define(ctx context.Context) error {
 	req := c.Request

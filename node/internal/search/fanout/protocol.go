@@ -41,6 +41,8 @@ const (
 	Hybrid
 	// Tags responds with a Header, then with Tags.
 	Tags
+	// CheckCreate responds with a Header, unless the shard's keys rule out the FT.CREATE in Args.
+	CheckCreate
 )
 
 // ErrUnknownOp is the response to an Op of a later version. Nodes recognize it by its text.

@@ -16,12 +16,15 @@ import (
 )
 
 // MaxDocumentBytes bounds the indexed values of one document, since they are processed under the engine's lock.
-const MaxDocumentBytes = 4 << 20
+const MaxDocumentBytes = 64 << 20
 
 // valueBytes is what each value counts towards MaxDocumentBytes beyond its length.
 const valueBytes = 32
 
-var errTooLarge = fmt.Errorf("the indexed values of a document may have %d bytes", MaxDocumentBytes)
+// A limitError says that a document is valid, but that indexing it takes more work than is allowed.
+type limitError struct{ error }
+
+var errTooLarge error = limitError{fmt.Errorf("the indexed values of a document may have %d bytes", MaxDocumentBytes)}
 
 // input is what a document has in one field.
 type input struct {
@@ -95,6 +98,9 @@ func (x *extraction) read(in *input, f *schema.Field, o keyspace.Object) error {
 		return x.readHash(in, f, h)
 	}
 	matches, err := f.Path.Select(nil, o.(*keyspace.JSON).Root())
+	if err != nil {
+		return limitError{err}
+	}
 	for i := 0; i < len(matches) && err == nil; i++ {
 		err = x.readJSON(in, f, matches[i])
 	}

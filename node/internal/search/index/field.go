@@ -228,10 +228,12 @@ func (f *field) termsOf(x *Index, values []string, from int, number func(term st
 	return numbers
 }
 
-// lengthWeight is what each word of a TEXT field adds to a document's length: as in Redis, the whole part of its weight.
-func (f *fieldSets) lengthWeight() uint32 {
-	const most = math.MaxUint32 / MaxDocumentBytes
-	return uint32(min(max(f.Weight, 1), most))
+// addWords adds words of a TEXT field to a document's length, or to a frequency. As in Redis, each counts with the whole
+// part of the field's weight.
+func (f *fieldSets) addWords(sum, words uint32) uint32 {
+	const maxWeight = 1023
+	weight := uint64(min(max(f.Weight, 1), maxWeight))
+	return uint32(min(uint64(sum)+weight*uint64(words), math.MaxUint32))
 }
 
 // inflectionWeight is what an occurrence adds to the frequency of its stem's inflections. Redis reduces high weights to a fifth.

@@ -26,7 +26,7 @@ func passesFilter(s *schema.Schema, ref keyspace.Ref) (passes bool, bytes int, e
 		case f != nil:
 			matches, err := f.Path.Select(nil, ref.JSON().Root())
 			if err != nil {
-				return false, bytes, err
+				return false, bytes, limitError{err}
 			}
 			values[i] = jsonProperty(matches)
 		}
@@ -35,6 +35,9 @@ func passesFilter(s *schema.Schema, ref keyspace.Ref) (passes bool, bytes int, e
 		}
 	}
 	passes, err = s.Filter.Holds(values)
+	if err != nil {
+		err = limitError{err}
+	}
 	return passes, bytes + len(s.Filter.Source), err
 }
 

@@ -1,6 +1,8 @@
 package index
 
 import (
+	"errors"
+	"maps"
 	"slices"
 
 	"github.com/RoaringBitmap/roaring/v2"
@@ -56,6 +58,8 @@ type Index struct {
 	topScore  float32          // no document has had a higher one
 
 	failures Failures
+	// beyondLimits has the keys that belong in the index but have exceeded a limit, each with its error.
+	beyondLimits map[string]string
 }
 
 // Failures describes the writes that left a document out of the index, since it was built on this node.
@@ -67,7 +71,7 @@ type Failures struct {
 
 // New returns an empty index.
 func New(s *schema.Schema) (*Index, error) {
-	x := &Index{schema: s, slots: map[uint16]share{}, unused: roaring.New()}
+	x := &Index{schema: s, slots: map[uint16]share{}, beyondLimits: map[string]string{}, unused: roaring.New()}
 	for _, def := range s.Fields {
 		f, err := newField(s, def)
 		if err != nil {
@@ -127,6 +131,7 @@ func (x *Index) Has(key []byte) bool { return x.byKey.get(string(key)) != nil }
 // Update brings a key that the schema covers up to date. ref is the result of its Lookup.
 // Update returns the number of bytes that it has read.
 func (x *Index) Update(key string, ref keyspace.Ref) int {
+	delete(x.beyondLimits, key)
 	old := x.byKey.get(key)
 	if !hasType(x.schema, ref) {
 		x.remove(old)
@@ -178,6 +183,18 @@ func (x *Index) exclude(key string, d *Doc, failure error) {
 	if x.remove(d); failure != nil {
 		x.failures = Failures{x.failures.Count + 1, failure.Error(), key}
 	}
+	if _, ok := errors.AsType[limitError](failure); ok {
+		x.beyondLimits[key] = failure.Error()
+	}
+}
+
+// BeyondLimits returns the first of the keys that a limit keeps out of the index, with the reason. Searches would miss them.
+func (x *Index) BeyondLimits() (key, reason string, found bool) {
+	if len(x.beyondLimits) == 0 {
+		return "", "", false
+	}
+	key = slices.Min(slices.Collect(maps.Keys(x.beyondLimits)))
+	return key, x.beyondLimits[key], true
 }
 
 // measure derives what scores need from a document that replaces old.
@@ -188,7 +205,7 @@ func (x *Index) measure(d, old *Doc, inputs []input) {
 		return
 	}
 	for _, f := range x.texts {
-		d.length += f.lengthWeight() * uint32(len(d.values[f.Number].terms)-inputs[f.Number].gaps())
+		d.length = f.addWords(d.length, uint32(len(d.values[f.Number].terms)-inputs[f.Number].gaps()))
 	}
 	x.countWords(d)
 }

@@ -167,6 +167,8 @@ func inRange(v *value, r query.Range) bool {
 // field returns a field that can be searched as a type. Otherwise it returns nil, and may fail the search.
 func (m *Matches) field(name string, typ schema.Type) *fieldView {
 	switch f := m.view.Schema().Field(name); {
+	case f == nil && m.view.UnknownField != nil:
+		m.runner.Fail(m.view.UnknownField)
 	case f == nil && m.criteria.Lenient && typ != schema.Vector:
 	case f == nil:
 		m.runner.Fail(schema.Replyf("Unknown field `%.100s`", name))
@@ -194,7 +196,7 @@ func (m *Matches) lapsed(f *fieldView) *roaring.Bitmap { return m.collect(m.view
 func (m *Matches) missing(name string) *roaring.Bitmap {
 	switch def := m.view.Schema().Field(name); {
 	case def == nil:
-		m.runner.Fail(schema.Replyf("Unknown field `%.100s`", name))
+		m.runner.Fail(cmp.Or(m.view.UnknownField, schema.Replyf("Unknown field `%.100s`", name)))
 	case !def.IndexMissing:
 		m.runner.Fail(schema.Replyf("'ismissing' requires defining the field `%s` with 'INDEXMISSING'", name))
 	default:

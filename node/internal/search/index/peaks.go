@@ -70,8 +70,8 @@ func (x *Index) countWords(d *Doc) {
 	for _, f := range x.texts {
 		for p, frequency := range f.dictionary.frequencies(d.values[f.Number].terms) {
 			f.dictionary.raisePeak(&x.generations, p, d, frequency, x.nextID)
-			if frequency *= f.lengthWeight(); inAllFields != nil {
-				frequency += inAllFields[p.term]
+			frequency = f.addWords(inAllFields[p.term], frequency)
+			if inAllFields != nil {
 				inAllFields[p.term] = frequency
 			}
 			d.topFrequency = max(d.topFrequency, frequency)

@@ -10,6 +10,9 @@ import (
 
 // A View is an index, and the values of its keys, at one moment.
 type View struct {
+	// UnknownField, if set, is the error for any field that the schema lacks, even with Criteria.Lenient.
+	UnknownField error
+
 	index     *Index
 	keepsAll  bool
 	now       int64

@@ -16,7 +16,7 @@ import (
 // explicitArgs returns the arguments after a command's name, as they are run.
 func explicitArgs(name string, args []string, valkey bool) []string {
 	switch {
-	case name == "ft.alter" && len(args) > 4 && beginsWithOne(args[1:], "SKIPINITIALSCAN"), // all keys are indexed, as after FT.CREATE
+	case name == "ft.alter" && len(args) > 4 && beginsWithOne(args[1:], "SKIPINITIALSCAN"), // it adds no document to the index
 		name == "ft.create" && len(args) > 2 && beginsWithOne(args[1:], schema.RedisDefaults):
 		return slices.Delete(args, 1, 2)
 	case !valkey:

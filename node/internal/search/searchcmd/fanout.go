@@ -99,6 +99,11 @@ func planFanout(name string, c Client, args []string, valkey bool) (_ fanoutTask
 		return describeShards(request), 0, err
 	case "ft._list":
 		return listIndexes, 0, nil
+	case "ft.create":
+		// The owner of the definitions reports what is wrong with one.
+		if parsed, err := schema.Parse(args[1:]); err == nil && parsed.SkipsExistingKeys() {
+			return createWithoutDocuments, 0, nil
+		}
 	case "ft.dropindex":
 		if len(args) == 2 && strings.EqualFold(args[1], "DD") {
 			return dropWithDocuments, 0, nil
@@ -201,6 +206,22 @@ func defineOnShards(j *job, c *fanout.Command) error {
 		j.out.OK()
 	}
 	return err
+}
+
+// createWithoutDocuments creates an index with SKIPINITIALSCAN, for which no shard may have a key.
+func createWithoutDocuments(j *job, c *fanout.Command) error {
+	h, err := c.Definitions(j.Context())
+	if err != nil {
+		return err
+	}
+	if h.Definition != nil {
+		// Applications repeat FT.CREATE at every start, and expect this error.
+		return errIndexExists
+	}
+	if err := c.CheckCreate(j.Context()); err != nil {
+		return err
+	}
+	return defineOnShards(j, c)
 }
 
 // dropWithDocuments deletes the documents first, so that the command can be repeated if it fails halfway.

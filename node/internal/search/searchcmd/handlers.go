@@ -25,6 +25,8 @@ const (
 	errCreateOtherDB  command.Error = "Cannot create index on db != 0"
 
 	errSearchOtherDB command.Error = "ERR search indexes exist only in database 0"
+	errCannotSkip    command.Error = "ERR SKIPINITIALSCAN cannot leave out existing keys, and some match this index. " +
+		"Omit the option to index them too, or choose a PREFIX that they do not have"
 )
 
 const (
@@ -164,7 +166,16 @@ func (ft *Commands) create(x *command.Ctx, c Client, args []string) error {
 	if err := checkNewName(name, definitions.Len()); err != nil {
 		return err
 	}
-	parsed, err := schema.Parse(args[1:])
+	if err := checkNewDefinition(x, c, args[1:]); err != nil {
+		return err
+	}
+	ft.define(x, name, args[1:])
+	return nil
+}
+
+// checkNewDefinition decides whether a client may create an index over this shard's keys.
+func checkNewDefinition(x *command.Ctx, c Client, args []string) error {
+	parsed, err := schema.Parse(args)
 	if err != nil {
 		return err
 	}
@@ -175,7 +186,9 @@ func (ft *Commands) create(x *command.Ctx, c Client, args []string) error {
 	if err := permitPrefixes(x, c, parsed.Prefixes, anyOf...); err != nil {
 		return err
 	}
-	ft.define(x, name, args[1:])
+	if parsed.SkipsExistingKeys() && search.HasDocuments(x.KS, parsed, x.Now) {
+		return errCannotSkip
+	}
 	return nil
 }
 

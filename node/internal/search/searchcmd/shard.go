@@ -89,6 +89,8 @@ func (s *Shard) ServeShard(ctx context.Context, req *fanout.Request, send func(*
 		err = r.cursor()
 	case fanout.Define:
 		err = s.define(ctx, req)
+	case fanout.CheckCreate:
+		err = s.checkCreate(ctx, req, send)
 	case fanout.Revert:
 		err = s.revert(ctx, req.Definition)
 	case fanout.DeleteDocuments:

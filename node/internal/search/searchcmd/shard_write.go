@@ -58,6 +58,23 @@ func (s *Shard) define(ctx context.Context, req *fanout.Request) error {
 	})
 }
 
+// checkCreate refuses an FT.CREATE that this shard's keys rule out. It changes nothing.
+func (s *Shard) checkCreate(ctx context.Context, req *fanout.Request, send func(*fanout.Part) error) error {
+	var h *fanout.Header
+	err := s.writeFor(ctx, req, func(x *command.Ctx, c Client, args []string, _ func() error) error {
+		h = s.header(req)
+		if err := checkNewDefinition(x, c, args[1:]); err != nil {
+			return err
+		}
+		x.Out.OK()
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	return send(&fanout.Part{Header: h})
+}
+
 // inEffect reports whether the definitions are as a command would leave them.
 func inEffect(definitions *keyspace.Indexes, name string, args []string) bool {
 	d := definitions.Resolve(args[0])
