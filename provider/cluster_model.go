@@ -64,6 +64,7 @@ type clusterModel struct {
 	SnapshotURIs      types.List     `tfsdk:"snapshot_uris"`
 	SkipUnsupported   types.Bool     `tfsdk:"skip_unsupported"`
 	SkipIndexes       types.Bool     `tfsdk:"skip_unsupported_indexes"`
+	AllowIncomplete   types.Bool     `tfsdk:"allow_incomplete"`
 	Standby           types.Bool     `tfsdk:"standby"`
 	FinalSnapshotName types.String   `tfsdk:"final_snapshot_name"`
 	PreventDataLoss   types.Bool     `tfsdk:"prevent_data_loss"`
@@ -230,6 +231,7 @@ func (m *clusterModel) spec(config *clusterModel) (spec.Cluster, spec.Problems, 
 	c.SnapshotURIs = r.texts("snapshot_uris", m.SnapshotURIs)
 	c.SkipUnsupported = m.SkipUnsupported.ValueBool()
 	c.SkipUnsupportedIndexes = m.SkipIndexes.ValueBool()
+	c.AllowIncomplete = m.AllowIncomplete.ValueBool()
 	if len(c.SnapshotURIs) == 0 {
 		c.SnapshotURIs = nil
 	}

@@ -128,7 +128,7 @@ func (r *clusterResource) Update(ctx context.Context, req resource.UpdateRequest
 	base.Name, mine.Name = name, name
 	mine.Port = base.Port
 	mine.SnapshotName, mine.SnapshotURIs, mine.SkipUnsupported = base.SnapshotName, base.SnapshotURIs, base.SkipUnsupported
-	mine.SkipUnsupportedIndexes = base.SkipUnsupportedIndexes
+	mine.SkipUnsupportedIndexes, mine.AllowIncomplete = base.SkipUnsupportedIndexes, base.AllowIncomplete
 	mine.KeepRestore(&base)
 	mine.Standby = base.Standby
 	remote := r.remote()

@@ -78,7 +78,8 @@ func (r *clusterResource) checkSource(ctx context.Context, c *spec.Cluster, at a
 		return
 	}
 	found, err := r.Clusters.CheckSource(ctx, c.Name, wire.Source{
-		SnapshotURIs: c.SnapshotURIs, RestoreFrom: c.RestoreFrom, RestoreAt: c.RestoreAt, RestoreAtSeq: c.RestoreAtSeq,
+		SnapshotURIs: c.SnapshotURIs, AllowIncomplete: c.AllowIncomplete,
+		RestoreFrom: c.RestoreFrom, RestoreAt: c.RestoreAt, RestoreAtSeq: c.RestoreAtSeq,
 	})
 	var invalid *client.InvalidError
 	switch {

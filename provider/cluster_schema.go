@@ -124,6 +124,9 @@ func clusterSource() map[string]schema.Attribute {
 				"skipped. Changing it later has no effect."},
 		"skip_unsupported_indexes": schema.BoolAttribute{Optional: true,
 			MarkdownDescription: "Like `skip_unsupported`, for search indexes only: no key is skipped."},
+		"allow_incomplete": schema.BoolAttribute{Optional: true,
+			MarkdownDescription: "Load `snapshot_uris` or `snapshot_arns` even if they hold only some shards of a cluster, which is refused " +
+				"otherwise. Changing it later has no effect."},
 		"snapshot_uris": schema.ListAttribute{Optional: true, Computed: true, ElementType: types.StringType,
 			MarkdownDescription: "RDB files to load into the new cluster, such as `s3://bucket/dump.rdb`, in a bucket that the control plane can read. Conflicts with `snapshot_name`.",
 			PlanModifiers:       []planmodifier.List{listplanmodifier.UseStateForUnknown()}},

@@ -51,7 +51,8 @@ func (d *snapshotData) Metadata(_ context.Context, _ datasource.MetadataRequest,
 // Schema implements datasource.DataSource.
 func (d *clusterData) Schema(ctx context.Context, _ datasource.SchemaRequest, resp *datasource.SchemaResponse) {
 	resp.Schema = looking(ctx, &clusterResource{}, "Reads an existing cluster.", "name",
-		"name_prefix", "snapshot_name", "snapshot_uris", "skip_unsupported", "skip_unsupported_indexes", "final_snapshot_name", "prevent_data_loss", "standby")
+		"name_prefix", "snapshot_name", "snapshot_uris", "skip_unsupported", "skip_unsupported_indexes", "allow_incomplete",
+		"final_snapshot_name", "prevent_data_loss", "standby")
 	for _, arguments := range []map[string]resourceschema.Attribute{restoreAttributes(), memoryDBArguments()} {
 		for name := range arguments {
 			delete(resp.Schema.Attributes, name)

@@ -21,7 +21,7 @@ import (
 
 // withoutEffects are the fields for which a plan needs no dry run: they disrupt nothing, or no update sends them.
 var withoutEffects = append([]string{"tags", "description", "snapshot_window", "maintenance_window", "deletion_protection", "upgrade_policy",
-	"standby", "skip_unsupported", "skip_unsupported_indexes"}, spec.Replaces...)
+	"standby", "skip_unsupported", "skip_unsupported_indexes", "allow_incomplete"}, spec.Replaces...)
 
 // warnOfUpdate adds the control plane's dry run to the finished plan of an update. It never fails the plan, because the
 // same apply may first create what the update needs.

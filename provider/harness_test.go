@@ -86,6 +86,12 @@ func startControl(t *testing.T) *control {
 
 func startControlWith(t *testing.T, registered api.Hosts, access api.Access) *control {
 	t.Helper()
+	return startControlOn(t, nil, registered, access)
+}
+
+// startControlOn also takes what the API knows of the bucket; nil: nothing.
+func startControlOn(t *testing.T, data api.Data, registered api.Hosts, access api.Access) *control {
+	t.Helper()
 	testenv.NeedsPrograms(t)
 	cli := etcd.Client(t)
 	prefix := fmt.Sprintf("/test-%d", tests.Add(1))
@@ -103,7 +109,7 @@ func startControlWith(t *testing.T, registered api.Hosts, access api.Access) *co
 	c := &control{store: s, tokens: tokens, token: string(made.Secret), log: &log{}}
 	c.standIn = reconcile(t, s, elect(t, cli))
 	handler := api.New(api.Config{
-		Etcd: cli, Store: s, Tokens: tokens, Hosts: registered, Access: access,
+		Etcd: cli, Store: s, Tokens: tokens, Hosts: registered, Access: access, Data: data,
 		Logger: slog.New(slog.NewTextHandler(c.log, &slog.HandlerOptions{Level: slog.LevelDebug})),
 	})
 	srv := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

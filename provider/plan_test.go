@@ -1,6 +1,7 @@
 package provider
 
 import (
+	"context"
 	"regexp"
 	"testing"
 
@@ -9,6 +10,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-testing/plancheck"
 	"github.com/hashicorp/terraform-plugin-testing/statecheck"
 
+	"github.com/redoubtdb/redoubt/control/api"
 	"github.com/redoubtdb/redoubt/control/spec"
 	"github.com/redoubtdb/redoubt/control/wire"
 )
@@ -135,6 +137,27 @@ func TestUpgradeAndRollback(t *testing.T) {
 		resource.TestStep{PreConfig: func() { engine("1.3.0"); held("") }, Config: cluster(""), PlanOnly: true},
 		resource.TestStep{PreConfig: func() { held("a stand-in") }, Config: back, PlanOnly: true, ExpectError: words("rolled back to 1.2.0: a stand-in")},
 		resource.TestStep{PreConfig: func() { held("") }, Config: back, ConfigPlanChecks: action(main, plancheck.ResourceActionUpdate)},
+	)
+}
+
+// incompleteFiles is a bucket in which every file exists, and is one of several.
+type incompleteFiles struct{ api.Data }
+
+func (incompleteFiles) CheckFiles(context.Context, []string) (refused, missing spec.Problems, err error) {
+	return nil, nil, nil
+}
+
+func (incompleteFiles) CheckComplete(context.Context, []string) (spec.Problems, error) {
+	return spec.Problems{{Path: "snapshot_uris", Message: "the set of files is incomplete"}}, nil
+}
+
+func TestIncompleteFilesCanBeAllowed(t *testing.T) {
+	t.Parallel()
+	const files = "snapshot_uris = [\"s3://sharded/0000.rdb\"]\n"
+	startControlOn(t, incompleteFiles{}, hosts{}, api.Access{}).steps(t,
+		resource.TestStep{Config: cluster(files), PlanOnly: true, ExpectError: words("files is incomplete")},
+		resource.TestStep{Config: cluster(files + "allow_incomplete = true")},
+		resource.TestStep{Config: cluster(files), ConfigPlanChecks: action(main, plancheck.ResourceActionUpdate)},
 	)
 }
 

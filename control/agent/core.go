@@ -297,7 +297,7 @@ func (n *node) status(name string) fleet.Status {
 	return s
 }
 
-// describe says how a process ended, and the last it wrote.
+// describe says how a process ended, and why.
 func describe(e fleet.Exit) string {
 	text := fmt.Sprintf("it exited with exit code %d", e.Code)
 	switch {
@@ -312,16 +312,8 @@ func describe(e fleet.Exit) string {
 	return text
 }
 
-// said is the line of what a process wrote last that says most of why it ended: the
-// last one in which redoubt or the Go runtime does, or else the last one.
+// said is the last reason that a process gave for its exit, if any.
 func said(e fleet.Exit) string {
-	for _, line := range slices.Backward(e.Log) {
-		for _, prefix := range []string{ownError, "panic: ", "fatal error: "} {
-			if strings.HasPrefix(line, prefix) {
-				return line
-			}
-		}
-	}
 	if len(e.Log) == 0 {
 		return ""
 	}

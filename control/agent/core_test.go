@@ -295,9 +295,9 @@ func TestStatus(t *testing.T) {
 		state   fleet.State
 		message string
 	}{
-		{fleet.Exit{Code: 2, Log: []string{"redoubt: bad flag", "Run help"}}, fleet.Failed, "it exited with exit code 2: bad flag"},
-		{fleet.Exit{Code: 2, Log: []string{"panic: oh", "", "goroutine 1"}}, fleet.BackingOff, "it exited with exit code 2: panic: oh"},
-		{fleet.Exit{Code: -1, Signal: "SIGSEGV", Log: []string{"a", "b"}}, fleet.BackingOff, "it was terminated by SIGSEGV: b"},
+		{fleet.Exit{Code: 2, Log: []string{"redoubt: bad flag"}}, fleet.Failed, "it exited with exit code 2: bad flag"},
+		{fleet.Exit{Code: 2, Log: []string{"panic: oh"}}, fleet.BackingOff, "it exited with exit code 2: panic: oh"},
+		{fleet.Exit{Code: -1, Signal: "SIGSEGV"}, fleet.BackingOff, "it was terminated by SIGSEGV"},
 		{fleet.Exit{Code: -1}, fleet.BackingOff, "it exited"},
 	} {
 		c.exited("n", x.exit, now)

@@ -25,7 +25,7 @@ import (
 //
 //	sleeper   writes "up" and does nothing
 //	deaf      the same, and does not heed SIGTERM
-//	failing   writes "no luck" and ends with code 7
+//	failing   writes "redoubt: no luck" and ends with code 7
 func testHost(t *testing.T) *host {
 	t.Helper()
 	testenv.NeedsPrograms(t)
@@ -35,7 +35,7 @@ func testHost(t *testing.T) *host {
 	for name, script := range map[string]string{
 		"sleeper": "echo up; exec sleep 1000",
 		"deaf":    "trap '' TERM; echo up; exec sleep 1000", // what is ignored stays so over exec
-		"failing": "echo no luck >&2; exit 7",
+		"failing": "echo redoubt: no luck >&2; exit 7",
 	} {
 		must(t, os.WriteFile(filepath.Join(engines, name), []byte("#!/bin/sh\n"+script+"\n"), 0o755))
 	}
@@ -126,7 +126,7 @@ func TestHostProcess(t *testing.T) {
 		t.Fatalf("session %d of process %d, %v", sid, p.PID(), err)
 	}
 	must(t, p.Signal(syscall.SIGTERM))
-	if exit := ended(t, p); exit.Signal != "SIGTERM" || exit.Code != -1 || !slices.Equal(exit.Log, []string{"up"}) {
+	if exit := ended(t, p); exit.Signal != "SIGTERM" || exit.Code != -1 || exit.Log != nil {
 		t.Fatalf("%+v", exit)
 	}
 	must(t, p.Signal(syscall.SIGKILL)) // nothing
@@ -145,7 +145,7 @@ func TestHostProcess(t *testing.T) {
 
 	p, err := h.Start(h.step("failing"))
 	must(t, err)
-	if exit := ended(t, p); exit.Code != 7 || exit.Signal != "" || !slices.Equal(exit.Log, []string{"no luck"}) {
+	if exit := ended(t, p); exit.Code != 7 || exit.Signal != "" || !slices.Equal(exit.Log, []string{"redoubt: no luck"}) {
 		t.Fatalf("%+v", exit)
 	}
 }

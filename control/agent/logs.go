@@ -19,7 +19,7 @@ type logs struct {
 }
 
 const (
-	exitLines = 20   // of a log that are told with an exit
+	exitLines = 20   // at the end of a log, that may say why its process has exited
 	lineBytes = 500  // of each
 	tailBytes = 8192 // that are looked at for them
 )
@@ -68,8 +68,9 @@ func copyFile(from, to string) (err error) {
 	return err
 }
 
-// tail is the last lines of a log from offset on, as they are told with an exit.
-func tail(path string, offset int64) []string {
+// exitReasons returns those of a log's last lines from offset on that say why its process has exited. They go to etcd
+// and into events, which every role can read. So no other line may be among them: it could be an audit record.
+func exitReasons(path string, offset int64) (reasons []string) {
 	f, err := os.Open(path)
 	if err != nil {
 		return nil
@@ -88,21 +89,26 @@ func tail(path string, offset int64) []string {
 		return nil
 	}
 	lines := strings.Split(strings.TrimRight(strings.ToValidUTF8(string(b), "\uFFFD"), "\n"), "\n")
-	if from > offset && len(lines) > 1 {
+	if from > offset {
 		lines = lines[1:] // began within a line
 	}
-	if len(lines) == 1 && lines[0] == "" {
-		return nil
-	}
-	lines = lines[max(0, len(lines)-exitLines):]
-	for i, line := range lines {
-		// Before it is cut, which would leave no JSON: see said.
+
+	for _, line := range lines[max(0, len(lines)-exitLines):] {
 		if why := jsonlog.Message(line); strings.HasPrefix(why, ownError) {
-			line, lines[i] = why, why
+			line = why
+		}
+		if !isExitReason(line) {
+			continue
 		}
 		if len(line) > lineBytes {
-			lines[i] = strings.ToValidUTF8(line[:lineBytes], "") + "..."
+			line = strings.ToValidUTF8(line[:lineBytes], "") + "..."
 		}
+		reasons = append(reasons, line)
 	}
-	return lines
+	return reasons
+}
+
+// isExitReason reports whether redoubt or the Go runtime says in a line why the process ends.
+func isExitReason(line string) bool {
+	return strings.HasPrefix(line, ownError) || strings.HasPrefix(line, "panic: ") || strings.HasPrefix(line, "fatal error: ")
 }

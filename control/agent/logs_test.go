@@ -40,11 +40,11 @@ func TestRotate(t *testing.T) {
 	}
 }
 
-func TestTail(t *testing.T) {
+func TestExitReasons(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "log")
 	var many strings.Builder
 	for i := range 2000 {
-		fmt.Fprintf(&many, "line %d\n", i)
+		fmt.Fprintf(&many, "redoubt: line %d\n", i)
 	}
 	for name, c := range map[string]struct {
 		content string
@@ -52,23 +52,25 @@ func TestTail(t *testing.T) {
 		want    []string
 	}{
 		"nothing":                {"", 0, nil},
-		"nothing of its own":     {"other\n", 6, nil},
-		"a few":                  {"other\na\nb", 6, []string{"a", "b"}},
-		"rotated since":          {"a\n", 100, []string{"a"}},
-		"no text":                {"\xff\n", 0, []string{"\uFFFD"}},
-		"a long line":            {strings.Repeat("x", 600), 0, []string{strings.Repeat("x", 500) + "..."}},
-		"more than is looked at": {strings.Repeat("y", 9000) + "\nz\n", 0, []string{"z"}},
+		"nothing of its own":     {"redoubt: other\n", 15, nil},
+		"an error":               {"other\nredoubt: bad flag\nRun help", 6, []string{"redoubt: bad flag"}},
+		"a panic":                {"a\npanic: oh\n\ngoroutine 1\n", 0, []string{"panic: oh"}},
+		"rotated since":          {"fatal error: a\n", 100, []string{"fatal error: a"}},
+		"no text":                {"panic: \xff\n", 0, []string{"panic: \uFFFD"}},
+		"a long line":            {"panic: " + strings.Repeat("x", 600), 0, []string{"panic: " + strings.Repeat("x", 493) + "..."}},
+		"more than is looked at": {strings.Repeat("y", 9000) + "\npanic: z\n", 0, []string{"panic: z"}},
+		"the end of a long line": {"ypanic: " + strings.Repeat("y", tailBytes-len("panic: ")), 0, nil},
 	} {
 		must(t, os.WriteFile(path, []byte(c.content), 0o600))
-		if got := tail(path, c.offset); !slices.Equal(got, c.want) {
+		if got := exitReasons(path, c.offset); !slices.Equal(got, c.want) {
 			t.Errorf("%s: %q", name, got)
 		}
 	}
 	must(t, os.WriteFile(path, []byte(many.String()), 0o600))
-	if got := tail(path, 0); len(got) != exitLines || got[exitLines-1] != "line 1999" {
+	if got := exitReasons(path, 0); len(got) != exitLines || got[exitLines-1] != "redoubt: line 1999" {
 		t.Errorf("of many: %q", got)
 	}
-	if got := tail(path+"x", 0); got != nil {
+	if got := exitReasons(path+"x", 0); got != nil {
 		t.Errorf("of none: %q", got)
 	}
 }

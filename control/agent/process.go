@@ -71,7 +71,7 @@ func (p *osProcess) Wait(ctx context.Context) (fleet.Exit, bool) {
 		_ = p.child.Wait() // how it ended is in ProcessState
 		exit.Code, exit.Signal = howEnded(p.child)
 	}
-	exit.Log = tail(p.folder.log(), p.logOffset)
+	exit.Log = exitReasons(p.folder.log(), p.logOffset)
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.exit = &exit

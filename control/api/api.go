@@ -51,7 +51,7 @@ type Config struct {
 	// Restores opens the objects of clusters for live restores; nil: there are none.
 	Restores restores.Objects
 	// Reserved are names of clusters that somebody else runs on the same etcd and object
-	// storage: they are refused.
+	// storage: they are refused for new clusters, but shown and checked.
 	Reserved []string
 	Logger   *slog.Logger // default: nothing is logged
 	Access   Access
@@ -129,7 +129,7 @@ func New(c Config) *API {
 	if a.log == nil {
 		a.log = slog.New(slog.DiscardHandler)
 	}
-	a.live = live.New(c.Etcd, c.Objects, a.log)
+	a.live = live.New(c.Etcd, c.Objects, a.log, c.Reserved...)
 	a.imports = imports.Requests{Etcd: c.Etcd, Store: c.Store, Keys: c.Keys}
 	a.regions = &regions.Service{Etcd: c.Etcd, Store: c.Store, Own: c.Objects, Others: c.Access.MirrorStores, Logger: a.log}
 	if c.Restores != nil {

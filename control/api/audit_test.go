@@ -14,6 +14,7 @@ import (
 	"github.com/redoubtdb/redoubt/control/internal/apitest"
 	"github.com/redoubtdb/redoubt/control/token"
 	"github.com/redoubtdb/redoubt/control/wire"
+	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/telemetry/audit"
 )
 
@@ -124,5 +125,17 @@ func TestAuditHasTheClientsAddress(t *testing.T) {
 		if e := parsed[audit.Event](t, lines[i]); e.Address != k.address || e.Via != k.via {
 			t.Errorf("%v: %s", k, lines[i])
 		}
+	}
+}
+
+func TestRestoreIsAuditedWithoutItsPatterns(t *testing.T) {
+	admin, end := audited(t)
+	admin.do(201, `POST clusters {"name":"shop","node_memory":"1GiB","acl_name":"open-access"}`)
+	if err := etcdfence.Open(admin.a.Etcd, "shop", 0, etcdfence.Options{}).Initialize(t.Context(), etcdfence.Sealed{Seq: 1, Epoch: 1, EpochBase: 1}); err != nil {
+		t.Fatal(err)
+	}
+	admin.do(202, `POST clusters/shop/start-restore {"basis":{"id":"a","checksum":"c","request":{"at_seq":1,"match":["patient:ann"]}}}`)
+	if text := strings.Join(end(), "\n"); strings.Contains(text, "patient") || !strings.Contains(text, `"match":["(redacted)"]`) {
+		t.Error(text)
 	}
 }

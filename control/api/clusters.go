@@ -23,6 +23,7 @@ func (a *API) clusters() *endpoint[spec.Cluster, spec.Cluster, spec.Cluster] {
 		c.UpgradePolicy, c.RestartedAt = was.UpgradePolicy, was.RestartedAt
 		c.NumShards, c.ClusterMode = was.NumShards, was.ClusterMode
 		c.SkipUnsupported, c.SkipUnsupportedIndexes = was.SkipUnsupported, was.SkipUnsupportedIndexes
+		c.AllowIncomplete = was.AllowIncomplete
 	}
 	e.build = func(r *request, was, c *spec.Cluster) (spec.Cluster, error) {
 		if was == nil && slices.Contains(a.reserved, c.Name) {
@@ -69,8 +70,13 @@ func (a *API) clusters() *endpoint[spec.Cluster, spec.Cluster, spec.Cluster] {
 		if err := a.settleEngine(r, was, c); err != nil {
 			return *c, err
 		}
-		err := a.settleDefaultUser(r, was, c)
-		return *c, err
+		if err := a.settleDefaultUser(r, was, c); err != nil {
+			return *c, err
+		}
+		if was == nil {
+			return *c, a.checkNewEndpoint(r, c)
+		}
+		return *c, nil
 	}
 	return e
 }

@@ -877,7 +877,7 @@ paths:
         default: {$ref: "#/components/responses/Problem"}
   /v1/health:
     get:
-      summary: Get the health conditions of the machines and managed clusters
+      summary: Get the health conditions of the machines and clusters
       description: A token that is limited to some clusters sees only their conditions.
       responses:
         "200": {description: "The last check, at most 30 seconds old", content: {application/json: {schema: {$ref: "#/components/schemas/HealthReport"}}}}
@@ -1096,6 +1096,7 @@ components:
         snapshot_uris: {type: array, items: {type: string}, description: "RDB files (`.rdb` or `.rdb.gz`) to load into the new cluster, such as `s3://bucket/dump.rdb`"}
         skip_unsupported: {type: boolean, description: "Skip unsupported data in those files. The `DataLeftOut` event lists what was skipped"}
         skip_unsupported_indexes: {type: boolean, description: "The same for search indexes only: no key is skipped"}
+        allow_incomplete: {type: boolean, description: "Load those files even if they hold only some shards of a cluster, which is refused otherwise"}
         restore_from: {type: string, description: "Source cluster for point-in-time recovery. Without `kms_key_arn`, the new cluster inherits the source's key and `encrypt_snapshots`. The `restore_` fields are unchanged if omitted"}
         restore_at: {type: string, default: now, description: "The time to restore to, absolute (`2026-12-18T14:31:59Z`; UTC if it has no zone) or relative (`-10m`). Stored as an absolute UTC time when the cluster is created"}
         restore_at_seq: {type: integer, minimum: 1, description: "Instead of `restore_at`: the sequence number of the last log entry to restore. Rejected for a sharded source, where each shard has its own log"}
@@ -1240,6 +1241,7 @@ components:
       description: "The fields have the same meaning as in Cluster"
       properties:
         snapshot_uris: {type: array, items: {type: string}}
+        allow_incomplete: {type: boolean}
         restore_from: {type: string}
         restore_at: {type: string}
         restore_at_seq: {type: integer, minimum: 1}

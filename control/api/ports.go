@@ -1,6 +1,7 @@
 package api
 
 import (
+	"encoding/json"
 	"fmt"
 	"slices"
 	"strings"
@@ -36,6 +37,37 @@ func (a *API) settlePorts(r *request, was, c *spec.Cluster) error {
 			c.Name, spec.FormatPorts(own.Ports())))
 	}
 	return nil
+}
+
+// checkNewEndpoint refuses a new cluster that could not get an endpoint.
+func (a *API) checkNewEndpoint(r *request, c *spec.Cluster) error {
+	whole := *c
+	whole.Default()
+	if len(whole.Validate()) > 0 {
+		return nil // the store reports what is invalid
+	}
+
+	clusters, err := a.store.Clusters.All(r.Context())
+	if err != nil {
+		return err
+	}
+	var others []spec.Cluster
+	for _, other := range clusters {
+		if other.Spec.Name == c.Name {
+			return nil // the store repeats its answer to a retry, or reports the conflict
+		}
+		var status spec.ClusterStatus
+		_ = json.Unmarshal(other.Status, &status) // a new cluster has none
+		if other.Deleting == nil && status.Status != spec.CreateFailed {
+			others = append(others, other.Spec)
+		}
+	}
+
+	all, err := fleet.Open(a.etcd, fleet.Options{}).Overview(r.Context())
+	if err != nil {
+		return err
+	}
+	return reconcile.CheckNewEndpoint(all, others, &whole, !r.token.Clusters.Limited()).Err()
 }
 
 // portAdvice continues the reason why a port is not available.

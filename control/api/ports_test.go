@@ -1,8 +1,10 @@
 package api_test
 
 import (
+	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/redoubtdb/redoubt/control/fleet"
 	"github.com/redoubtdb/redoubt/control/internal/apitest"
@@ -34,4 +36,26 @@ func TestEndpointPortsAreCheckedAndKept(t *testing.T) {
 			t.Errorf("%s: %s, want %q", c.request, got, c.want)
 		}
 	}
+}
+
+func TestCreationIsRefusedWhenThePortsRunOut(t *testing.T) {
+	a := apitest.Start(t)
+	host := fleet.Host{ID: "h1", Instance: "one", FirstPort: 6379, LastPort: 6479, FirstEndpointPort: 6379, LastEndpointPort: 6479}
+	registration, err := fleet.Open(a.Etcd, fleet.Options{TTL: time.Hour}).Register(t.Context(), host)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer registration.Close()
+	create := func(status int, name string) string {
+		return caller{t, a, a.Tokens[wire.Admin]}.do(status, `POST clusters {"name":"`+name+`","node_memory":"1GiB","acl_name":"open-access"}`)
+	}
+
+	// No control plane runs, so none of these has its endpoint yet, as in one apply of Terraform.
+	for i := range 17 {
+		create(201, fmt.Sprint("shop", i))
+	}
+	if got := create(422, "bank"); !strings.Contains(got, "no ports left for another endpoint") {
+		t.Errorf("the 18th cluster: %s", got)
+	}
+	create(409, "shop0")
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"net/http"
+	"slices"
 	"time"
 
 	"github.com/redoubtdb/redoubt/control/internal/live"
@@ -57,6 +58,12 @@ func restoreTarget(c *wire.Resource[spec.Cluster]) restores.Cluster {
 	return restores.Cluster{Name: c.Spec.Name, Created: c.Created, MasterKeys: masterKeys(c)}
 }
 
+// withoutPatterns prepares a request for the audit log, which is not encrypted. A pattern is often the name of a key.
+func withoutPatterns(in wire.RestoreRequest) wire.RestoreRequest {
+	in.Match = slices.Repeat([]string{"(redacted)"}, len(in.Match))
+	return in
+}
+
 // planRestore streams its progress, because a plan may take minutes.
 func (a *API) planRestore(r *request, c *wire.Resource[spec.Cluster], body fields) (reply, error) {
 	var in wire.RestoreRequest
@@ -66,7 +73,7 @@ func (a *API) planRestore(r *request, c *wire.Resource[spec.Cluster], body field
 	if err := restores.Check(in); err != nil {
 		return reply{}, err
 	}
-	r.changes(nil, in)
+	r.changes(nil, withoutPatterns(in))
 	return reply{stream: func(ctx context.Context) error {
 		var last wire.StreamNote
 		out, err := a.streamLines(ctx, r, a.planRestoreRoute(), c, func(ctx context.Context, out *lines, begin func()) error {
@@ -97,7 +104,9 @@ func (a *API) startRestore(r *request, c *wire.Resource[spec.Cluster], body fiel
 	if err := body.over(&in, false).Err(); err != nil {
 		return reply{}, err
 	}
-	r.changes(nil, in.Basis)
+	audited := in.Basis
+	audited.Request = withoutPatterns(audited.Request)
+	r.changes(nil, audited)
 	started, err := a.restores.Start(r.Context(), restoreTarget(c), r.by(), in.Basis)
 	return reply{status: http.StatusAccepted, body: started}, err
 }

@@ -20,6 +20,8 @@ type Data interface {
 	CheckMoment(ctx context.Context, c *spec.Cluster) error
 	// CheckFiles tells which of a cluster's snapshot_uris may not be read, and which are not there.
 	CheckFiles(ctx context.Context, uris []string) (refused, missing spec.Problems, err error)
+	// CheckComplete refuses snapshot_uris that lack a file of their snapshot's manifest.
+	CheckComplete(ctx context.Context, uris []string) (refused spec.Problems, err error)
 	// Changes delivers those of a cluster, as changes.Stream.Run does. keys are its master keys.
 	Changes(ctx context.Context, cluster string, keys []string, o changes.Options, deliver func(changes.Batch) error) error
 }
@@ -49,7 +51,7 @@ func (a *API) settleSource(r *request, c *spec.Cluster) error {
 	}
 	if c.RestoreFrom == "" {
 		// A file that cannot be looked at now is tried again when it is needed.
-		refused, _, _ := a.checkFiles(r, c.SnapshotURIs)
+		refused, _, _ := a.checkFiles(r, c)
 		return refused.Err()
 	}
 	source, err := a.store.Clusters.Get(r.Context(), c.RestoreFrom)
@@ -104,13 +106,16 @@ func (a *API) fixMoment(r *request, c *spec.Cluster) error {
 	return a.unread(r, a.data.CheckMoment(r.Context(), c))
 }
 
-func (a *API) checkFiles(r *request, uris []string) (refused, missing spec.Problems, err error) {
+func (a *API) checkFiles(r *request, c *spec.Cluster) (refused, missing spec.Problems, err error) {
 	if a.data == nil {
 		return nil, nil, errNoData
 	}
 	ctx, cancel := context.WithTimeout(r.Context(), requestTimeout/2)
 	defer cancel()
-	refused, missing, err = a.data.CheckFiles(ctx, uris)
+	refused, missing, err = a.data.CheckFiles(ctx, c.SnapshotURIs)
+	if err == nil && len(refused) == 0 && !c.AllowIncomplete {
+		refused, err = a.data.CheckComplete(ctx, c.SnapshotURIs)
+	}
 	return refused, missing, a.unread(r, err)
 }
 
@@ -128,7 +133,10 @@ func (a *API) checkSource(r *request) (reply, error) {
 	if err := fields.over(&s, false).Err(); err != nil {
 		return reply{}, err
 	}
-	c := &spec.Cluster{Name: name, SnapshotURIs: s.SnapshotURIs, RestoreFrom: s.RestoreFrom, RestoreAt: s.RestoreAt, RestoreAtSeq: s.RestoreAtSeq}
+	c := &spec.Cluster{
+		Name: name, SnapshotURIs: s.SnapshotURIs, AllowIncomplete: s.AllowIncomplete,
+		RestoreFrom: s.RestoreFrom, RestoreAt: s.RestoreAt, RestoreAtSeq: s.RestoreAtSeq,
+	}
 	x, err := a.reachOf(r)
 	if err != nil {
 		return reply{}, err
@@ -140,7 +148,7 @@ func (a *API) checkSource(r *request) (reply, error) {
 		return reply{}, err
 	}
 	if c.RestoreFrom == "" {
-		refused, missing, err := a.checkFiles(r, c.SnapshotURIs)
+		refused, missing, err := a.checkFiles(r, c)
 		if len(refused) > 0 {
 			return reply{}, refused
 		}

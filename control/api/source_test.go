@@ -30,6 +30,7 @@ func TestRestoreNeedsItsSource(t *testing.T) {
 		{shop, 422, `"restore_at":"-1m"`, "is required with restore_at"},
 		{admin, 422, `"restore_from":"shop","snapshot_uris":["s3://b/a.rdb"]`, "not both"},
 		{admin, 422, `"snapshot_uris":["s3://closed/a.rdb"]`, "may not be read"},
+		{admin, 422, `"snapshot_uris":["s3://sharded/0000.rdb"]`, "incomplete"},
 	} {
 		for _, request := range []string{"POST clusters " + copyOf, "POST clusters/shop-2/check-source {"} {
 			if got := k.by.do(k.status, request+k.source+"}"); !strings.Contains(got, k.want) {
@@ -44,6 +45,15 @@ func TestRestoreNeedsItsSource(t *testing.T) {
 		}
 	}
 	shop.do(404, "GET clusters/shop-2")
+}
+
+func TestIncompleteFilesCanBeAllowed(t *testing.T) {
+	admin, _ := twoTeams(t)
+	const source = `"snapshot_uris":["s3://sharded/0000.rdb"],"allow_incomplete":true}`
+	admin.do(200, "POST clusters/shop-2/check-source {"+source)
+	if got := admin.do(201, "POST clusters "+copyOf+source); !strings.Contains(got, "allow_incomplete") {
+		t.Errorf("the cluster is %s", got)
+	}
 }
 
 func TestRestoreIsFixedWhenAsked(t *testing.T) {

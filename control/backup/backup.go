@@ -99,6 +99,7 @@ type Worker struct {
 	skipped    func(notes []string)          // nil: nothing is left out
 	resources  map[string]reconcile.Snapshot // see For
 	skipFlag   string                        // of the import, if skipped is set
+	incomplete bool                          // see AllowingIncomplete
 	mayCleanUp func(context.Context) bool    // see Guarded; nil: always
 	gauge      gauge                         // follows the children; may be nil
 }

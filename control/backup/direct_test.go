@@ -42,7 +42,7 @@ func TestDirectCommandsSpareResources(t *testing.T) {
 		b.list(reconcile.Snapshot{Name: "old"}) // a resource that only has the same name
 		b.expect(0, "", "create", "--name", "new")
 
-		b.expect(0, "current, which a control plane owns", "gc", "--keep-snapshots", "1", "--log-retention", "0")
+		b.expect(0, "current, which a control plane owns", "gc", "--keep-snapshots", "1", "--log-retention", "0", "--delete-named")
 		b.wantObjects("snapshots/old/", false)
 		b.expect(1, "redoubt snapshot delete current", "rm", "current", "--force")
 		b.expect(1, "redoubt snapshot delete legacy", "rm", "legacy")

@@ -14,6 +14,7 @@ import (
 	"github.com/redoubtdb/redoubt/control/reconcile"
 	"github.com/redoubtdb/redoubt/internal/storage/storeurl"
 	"github.com/redoubtdb/redoubt/s3segments"
+	"github.com/redoubtdb/redoubt/snapshot"
 )
 
 // fileError says why a file cannot be had until somebody does something about it.
@@ -40,6 +41,25 @@ func (w *Worker) withFile(ctx context.Context, uri string, use func(store *s3seg
 	}
 	defer store.Close()
 	return w.judgeFile(ctx, uri, use(store, name))
+}
+
+// checkSet is snapshot.CheckSet for objects. An incomplete set is a fileError.
+func (w *Worker) checkSet(ctx context.Context, uris []string) (listed bool, err error) {
+	listed, err = snapshot.CheckSet(uris, func(manifest string) (stored []byte, err error) {
+		err = w.withFile(ctx, manifest, func(store *s3segments.Store, key string) error {
+			stored, err = snapshot.ReadStoredManifest(ctx, store, key)
+			return err
+		})
+		if _, lasting := errors.AsType[*fileError](err); lasting {
+			// A grant may cover only the data files. The import then checks their keys.
+			return nil, nil
+		}
+		return stored, err
+	})
+	if errors.Is(err, snapshot.ErrIncompleteSet) {
+		return false, &fileError{text: skipArguments.Replace(err.Error())}
+	}
+	return listed, err
 }
 
 // judgeFile turns the answers that will stay the same into a fileError.

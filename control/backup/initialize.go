@@ -33,6 +33,10 @@ func (w *Worker) seedOf(uris []string) seed {
 		return nil
 	}
 	return func(ctx context.Context, g gauge, run importer) error {
+		flags, err := w.completenessFlags(ctx, uris)
+		if err != nil {
+			return err
+		}
 		var files []*os.File
 		var paths []string
 		each := downloadShare / float64(len(uris))
@@ -48,9 +52,25 @@ func (w *Worker) seedOf(uris []string) seed {
 			files = append(files, f)
 			paths = append(paths, "/dev/fd/"+strconv.Itoa(child.FirstExtraFile+i))
 		}
-		err := run(g.between(downloadShare, 1), files, paths)
+		err = run(g.between(downloadShare, 1), files, append(flags, paths...))
 		return nameFiles(err, paths, uris)
 	}
+}
+
+// completenessFlags refuses an incomplete set of files, and returns the flags for the child that imports any other.
+func (w *Worker) completenessFlags(ctx context.Context, uris []string) ([]string, error) {
+	if w.incomplete {
+		return []string{allowIncomplete}, nil
+	}
+	listed, err := w.checkSet(ctx, uris)
+	if err != nil {
+		return nil, err
+	}
+	if listed {
+		// The child sees no manifest, and must not take an unused range of slots for a missing file.
+		return []string{allowIncomplete}, nil
+	}
+	return nil, nil
 }
 
 // nameFiles replaces the paths in a child's error, which are only its file descriptors, with the files' URIs.
@@ -182,6 +202,10 @@ func (w *Worker) restore(ctx context.Context, store *s3segments.Store, repo *sna
 		out, err := w.reporting(g).childWith(ctx, cluster, files, append(args, source...))
 		if notes := notesOf(out); w.skipped != nil && len(notes) > 0 {
 			w.skipped(notes)
+		}
+		if err != nil && strings.Contains(err.Error(), "unknown flag: ") {
+			// This is no permanent failure: once this process has restarted, parent and child match again.
+			return errors.New("the program's file was replaced by an earlier release: restart the control plane")
 		}
 		return err
 	})

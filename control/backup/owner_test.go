@@ -87,7 +87,7 @@ func TestCleanUpChecksTheOwnerOfEachShard(t *testing.T) {
 	}
 	taken := s3segments.NewShard(b.storeOf("shop"), 1)
 	must(t, taken.PutOwner(ctx, taken.NewOwner("another", 2)))
-	for _, args := range [][]string{{"snapshot", "rm", "a"}, {"snapshot", "gc", "--keep-snapshots", "1", "--log-retention", "0"}} {
+	for _, args := range [][]string{{"snapshot", "rm", "a"}, {"snapshot", "gc", "--keep-snapshots", "1", "--log-retention", "0", "--delete-named"}} {
 		if out := run(args...); !strings.Contains(out, "belong to another etcd") {
 			t.Errorf("%v: %s", args, out)
 		}

@@ -128,6 +128,15 @@ func (r *Reader) CheckFiles(ctx context.Context, uris []string) (refused, missin
 	return refused, missing, nil
 }
 
+// CheckComplete refuses snapshot_uris that lack a file of their snapshot's manifest.
+func (r *Reader) CheckComplete(ctx context.Context, uris []string) (refused spec.Problems, err error) {
+	_, err = r.w.checkSet(ctx, uris)
+	if bad, ok := errors.AsType[*fileError](err); ok {
+		return spec.Problems{{Path: "snapshot_uris", Message: bad.text}}, nil
+	}
+	return nil, err
+}
+
 // Changes delivers those of a cluster, as changes.Stream.Run does. keys are its master keys.
 func (r *Reader) Changes(ctx context.Context, cluster string, keys []string, o changes.Options, deliver func(changes.Batch) error) error {
 	store, ring, err := r.Open(ctx, cluster, keys)

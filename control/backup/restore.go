@@ -2,7 +2,6 @@ package backup
 
 import (
 	"context"
-	"errors"
 	"path"
 	"regexp"
 	"slices"
@@ -72,12 +71,7 @@ func (w *Worker) seedAt(cluster string, from reconcile.Origin) seed {
 			args = append(args, "--from-encryption-key", strings.Join(keys, ","))
 		}
 
-		err := run(g, nil, args)
-		if err != nil && strings.Contains(err.Error(), "unknown flag: --from-log") {
-			// This is no permanent failure: once this process has restarted, parent and child match again.
-			return errors.New("the program's file was replaced by an earlier release: restart the control plane")
-		}
-		return err
+		return run(g, nil, args)
 	}
 }
 

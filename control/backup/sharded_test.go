@@ -2,6 +2,7 @@ package backup_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -94,6 +95,16 @@ func TestLifeOfAShardedCluster(t *testing.T) {
 		}
 		b.wantSnapshot(fmt.Sprint("copy", shards), "s", shards, 2)
 	}
+
+	some := made.URIs[:1]
+	if refused, err := backup.NewReader(b.config).CheckComplete(ctx, some); err != nil || len(refused) != 1 || !strings.Contains(refused[0].Message, made.URIs[1]) {
+		t.Errorf("the check of one of two files: %v, %v", refused, err)
+	}
+	if err := b.InitializeCluster(ctx, "part", 1, some, noProgress); !errors.Is(err, reconcile.ErrPermanent) || !strings.Contains(err.Error(), "allow_incomplete") {
+		t.Errorf("the import of one of two files: %v", err)
+	}
+	must(t, b.AllowingIncomplete().Initialize(ctx, "part", 0, some, noProgress))
+	b.wantSnapshot("part", "s", 1, 1)
 
 	must(t, db1.Set(ctx, "{foo}later", "v", 0).Err())
 	loadLibrary(db0, 1) // a shard keeps its last slots while its version of a library would be lost

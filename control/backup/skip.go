@@ -9,10 +9,17 @@ import (
 var (
 	_ reconcile.SkippingSnapshotter      = (*Worker)(nil)
 	_ reconcile.IndexSkippingSnapshotter = (*Worker)(nil)
+	_ reconcile.IncompleteSnapshotter    = (*Worker)(nil)
 )
 
 // skipArguments turns the flags in an import's advice into the API's names.
-var skipArguments = strings.NewReplacer("--skip-unsupported-indexes", "the cluster's skip_unsupported_indexes", "--skip-unsupported", "the cluster's skip_unsupported")
+var skipArguments = strings.NewReplacer(
+	"--skip-unsupported-indexes", "the cluster's skip_unsupported_indexes", "--skip-unsupported", "the cluster's skip_unsupported",
+	allowIncomplete, "the cluster's allow_incomplete",
+)
+
+// allowIncomplete is the flag with which an import does not look for missing files.
+const allowIncomplete = "--allow-incomplete"
 
 // Skipping is the worker whose Initialize leaves out what has no equivalent, and tells what that was.
 func (w *Worker) Skipping(tell func(notes []string)) reconcile.Snapshotter {
@@ -25,6 +32,13 @@ func (w *Worker) Skipping(tell func(notes []string)) reconcile.Snapshotter {
 func (w *Worker) SkippingIndexes(tell func(notes []string)) reconcile.Snapshotter {
 	one := *w
 	one.skipped, one.skipFlag = tell, "--skip-unsupported-indexes"
+	return &one
+}
+
+// AllowingIncomplete is the worker whose Initialize accepts files that hold only some shards of a cluster.
+func (w *Worker) AllowingIncomplete() reconcile.Snapshotter {
+	one := *w
+	one.incomplete = true
 	return &one
 }
 

@@ -118,6 +118,6 @@ type Exit struct {
 	At     time.Time `json:"at"`
 	Code   int       `json:"code"`             // -1 when a signal ended it, or nobody knows
 	Signal string    `json:"signal,omitempty"` // its name; with code -1 and none, the agent did not run or had not started it
-	// Log is the end of what it wrote, some lines.
+	// Log has the lines at the end of its log that say why it ended.
 	Log []string `json:"log,omitempty"`
 }

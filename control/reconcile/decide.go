@@ -28,7 +28,8 @@ type decider struct {
 	updated     map[int]bool // shards that have a primary, and no rolling change ahead
 	steady      map[int]bool // shards whose nodes are all as asked
 
-	shardLost bool // etcd lacks a shard of a cluster that has served
+	shardLost   bool // etcd lacks a shard of a cluster that has served
+	awaitsPorts bool // a new cluster cannot get an endpoint, so it has no address for clients
 
 	preflights []Preflight
 	reach      []string // see Decision.Reach

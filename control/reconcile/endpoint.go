@@ -98,9 +98,13 @@ func (d *decider) endpoint() {
 		return
 	}
 	own := d.ownEndpoint()
+	if own != nil && d.nodePort() != 0 {
+		d.block("cluster_endpoint is the address of the present primary, and does not follow a failover, because the nodes have port %d: "+
+			"run `redoubt cluster update %s --endpoint-ports %d`, and give its clients the new URL", d.nodePort(), d.in.Cluster.Name, own.PrimaryPort)
+	}
 	switch {
 	case own == nil && d.relayingHosts() > 0 && d.relayedNodes():
-		d.open(0)
+		d.openOrReport()
 	case own == nil:
 	case d.standaloneRelay() != "":
 		d.pend("relay %s must switch to the cluster protocol", d.standaloneRelay())
@@ -164,6 +168,24 @@ func (d *decider) open(port int) bool {
 	d.act(set)
 	d.pend("creating the client endpoint")
 	return true
+}
+
+// openOrReport opens the endpoint of a standalone cluster that has nodes, or reports that the ports have run out.
+func (d *decider) openOrReport() {
+	opened := d.open(0)
+	if opened || !d.hostsAllowEndpoints() {
+		return
+	}
+	if d.in.Cluster.Status.ObservedVersion > 0 {
+		// Nothing is left pending, because the cluster serves, and its changes and upgrades must still finish.
+		d.block("cluster_endpoint is the address of the present primary, and does not follow a failover, because %s", noEndpointPorts)
+		return
+	}
+
+	// The API refuses such a cluster, but concurrent creations can all pass its check.
+	d.awaitsPorts = true
+	d.stall("%s", noEndpointPorts)
+	d.pend("creating the client endpoint")
 }
 
 // newEndpoint chooses the ports for open; nil: there are too few.
@@ -323,6 +345,10 @@ func (d *decider) describeEndpoint() {
 	if own != nil && own.ClusterPort != 0 {
 		d.status.ClusterEndpoint, d.status.ReaderEndpoint = spec.Endpoint{Address: d.endpointAddress(own), Port: own.ClusterPort}, spec.Endpoint{}
 		d.status.EndpointHosts = d.endpointHosts()
+		return
+	}
+	if d.awaitsPorts {
+		d.status.ClusterEndpoint = spec.Endpoint{}
 		return
 	}
 	// Who was told the port that was asked for, and that the nodes have, goes on with that.

@@ -3,6 +3,7 @@ package reconcile
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
@@ -21,7 +22,60 @@ func TooOldForEndpointPorts(ctx context.Context, cli *clientv3.Client) (ids []st
 // PortObstacle says why a cluster cannot have these endpoint_ports, or returns "". It names other clusters only
 // if named is set, because a token's scope may hide them.
 func PortObstacle(all fleet.Overview, cluster string, ports []int, named bool) string {
-	d := decider{in: Input{Cluster: Cluster{Name: cluster}, Endpoints: all.Endpoints}}
+	d := deciderOfPorts(all)
+	d.in.Cluster.Name = cluster
+	return d.portObstacle(ports, named)
+}
+
+// noEndpointPorts is why a cluster gets no endpoint, and what to do about it.
+const noEndpointPorts = "the hosts have no ports left for another endpoint: delete a cluster, or widen `ports` on every host (--node-ports in dev)"
+
+// CheckNewEndpoint refuses a new cluster whose clients would get the address of one node instead of an endpoint.
+// Those of the other clusters that have no endpoint yet take their ports first. named is as in PortObstacle.
+func CheckNewEndpoint(all fleet.Overview, others []spec.Cluster, c *spec.Cluster, named bool) spec.Problems {
+	d := deciderOfPorts(all)
+	if !d.hostsAllowEndpoints() {
+		return nil
+	}
+
+	// choose returns the endpoint that a cluster would get, or nil.
+	choose := func(c *spec.Cluster) *fleet.Endpoint {
+		d.in.Cluster = Cluster{Name: c.Name, Spec: *c}
+		d.clusterMode = d.in.Cluster.clusterMode()
+		return d.newEndpoint(c.Port)
+	}
+	for _, other := range others {
+		if _, has := d.in.Endpoints[other.Name]; has {
+			continue
+		}
+		if e := choose(&other); e != nil {
+			d.in.Endpoints[other.Name] = *e
+		}
+	}
+
+	if choose(c) == nil {
+		return spec.Problems{{Path: "port", Message: noEndpointPorts}}
+	}
+	if c.Port == 0 || len(c.EndpointPorts) > 0 {
+		return nil
+	}
+	if why := d.portObstacle([]int{c.Port}, named); why != "" {
+		return spec.Problems{{Path: "port", Message: why + ": choose another port, or omit it to get a free one"}}
+	}
+	return nil
+}
+
+// hostsAllowEndpoints reports whether the hosts would have ports for an endpoint if they were empty. If not, they are
+// configured to do without endpoints, as hosts that share one address must be.
+func (d *decider) hostsAllowEndpoints() bool {
+	empty := decider{in: Input{Hosts: d.in.Hosts}}
+	return empty.relayingHosts() > 0 && empty.newEndpoint(0) != nil
+}
+
+// deciderOfPorts returns a decider that knows only the hosts and their ports in use.
+func deciderOfPorts(all fleet.Overview) *decider {
+	d := &decider{in: Input{Endpoints: map[string]fleet.Endpoint{}}}
+	maps.Copy(d.in.Endpoints, all.Endpoints)
 	for _, h := range all.Hosts {
 		d.in.Hosts = append(d.in.Hosts, Host{Host: h, Alive: true})
 	}
@@ -30,7 +84,7 @@ func PortObstacle(all fleet.Overview, cluster string, ports []int, named bool) s
 			d.in.Assigned = append(d.in.Assigned, Assigned{Host: host, Assignment: a})
 		}
 	}
-	return d.portObstacle(ports, named)
+	return d
 }
 
 func (d *decider) portObstacle(ports []int, named bool) string {

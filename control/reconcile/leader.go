@@ -25,6 +25,7 @@ const restorers = "/redoubt-control/restorers/"
 const (
 	knowsImports      = "imports"
 	knowsLiveRestores = "live-restores"
+	knowsRestoreNames = "encrypted-restores"
 	knowsShards       = "shards"
 	knowsMirrors      = "mirrors"
 	knowsDefaults     = "defaults-2"
@@ -48,6 +49,11 @@ func TooOldToImport(ctx context.Context, cli *clientv3.Client) (ids []string, er
 // TooOldToRestoreLive names the control planes that may be elected and would not run restores into a running cluster.
 func TooOldToRestoreLive(ctx context.Context, cli *clientv3.Client) (ids []string, err error) {
 	return tooOld(ctx, cli, knowsLiveRestores)
+}
+
+// TooOldToEncryptRestores names the control planes that may be elected and cannot read a restore's encrypted patterns.
+func TooOldToEncryptRestores(ctx context.Context, cli *clientv3.Client) (ids []string, err error) {
+	return tooOld(ctx, cli, knowsRestoreNames)
 }
 
 // TooOldToShard names the control planes that may be elected and cannot run a cluster in cluster mode.
@@ -203,7 +209,7 @@ func leadOnce(ctx context.Context, cli *clientv3.Client, id string, ttl time.Dur
 		case <-term.Done():
 		}
 	}()
-	c := &candidacy{cli: cli, lease: session.Lease(), knows: knowsImports + " " + knowsLiveRestores + " " + knowsShards + " " + knowsMirrors + " " + knowsDefaults + " " + knowsDrills + " " + knowsProtection + " " + knowsDefaultUser + " " + knowsEndpointPorts + " " + knowsParameters + " " + knowsTokenLogins}
+	c := &candidacy{cli: cli, lease: session.Lease(), knows: knowsImports + " " + knowsLiveRestores + " " + knowsRestoreNames + " " + knowsShards + " " + knowsMirrors + " " + knowsDefaults + " " + knowsDrills + " " + knowsProtection + " " + knowsDefaultUser + " " + knowsEndpointPorts + " " + knowsParameters + " " + knowsTokenLogins}
 	if err := c.announce(term, fit()); err != nil {
 		return fmt.Errorf("campaign: %w", err)
 	}

@@ -16,13 +16,22 @@ type IndexSkippingSnapshotter interface {
 	SkippingIndexes(tell func(notes []string)) Snapshotter
 }
 
-// skipping is s as a cluster's skip_unsupported or skip_unsupported_indexes asks. What is left out becomes an event.
+// IncompleteSnapshotter is a Snapshotter that can begin a cluster with only some of another's files.
+type IncompleteSnapshotter interface {
+	AllowingIncomplete() Snapshotter
+}
+
+// skipping is s as a cluster's allow_incomplete, and skip_unsupported or skip_unsupported_indexes ask.
+// What is left out becomes an event.
 func (d *Driver) skipping(ctx context.Context, c *Cluster, s Snapshotter) Snapshotter {
 	tell := func(notes []string) {
 		e := Event{Warning: true, Reason: "DataLeftOut", Message: strings.Join(notes, " ")}
 		if err := d.cfg.Store.AddEvent(ctx, keyCluster+c.Name, e); err != nil {
 			d.log.Warn("data was skipped, but the event could not be recorded", "cluster", c.Name, "notes", e.Message, "err", err)
 		}
+	}
+	if able, ok := s.(IncompleteSnapshotter); ok && c.Spec.AllowIncomplete {
+		s = able.AllowingIncomplete()
 	}
 	if able, ok := s.(SkippingSnapshotter); ok && c.Spec.SkipUnsupported {
 		return able.Skipping(tell)

@@ -36,6 +36,8 @@ type Cluster struct {
 	SkipUnsupported bool `json:"skip_unsupported,omitempty"`
 	// SkipUnsupportedIndexes is SkipUnsupported for search indexes only.
 	SkipUnsupportedIndexes bool `json:"skip_unsupported_indexes,omitempty"`
+	// AllowIncomplete accepts SnapshotURIs that hold only some shards of a cluster.
+	AllowIncomplete bool `json:"allow_incomplete,omitempty"`
 	// RestoreFrom, in place of those, is a cluster whose data a new one begins with, as it was at
 	// RestoreAt or after the entry RestoreAtSeq. What is stored is a time in UTC: see FixRestore.
 	RestoreFrom  string `json:"restore_from,omitempty"`

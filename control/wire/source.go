@@ -8,6 +8,8 @@ type Source struct {
 	RestoreFrom  string   `json:"restore_from,omitempty"`
 	RestoreAt    string   `json:"restore_at,omitempty"`
 	RestoreAtSeq int64    `json:"restore_at_seq,omitempty"`
+
+	AllowIncomplete bool `json:"allow_incomplete,omitempty"`
 }
 
 // SourceCheck is the answer to a Source that is not refused.

@@ -74,6 +74,8 @@ type Config struct {
 	SkipUnsupported bool
 	// SkipUnsupportedIndexes is SkipUnsupported for search indexes only.
 	SkipUnsupportedIndexes bool
+	// AllowIncomplete lets Import be only some of a cluster's files.
+	AllowIncomplete bool
 	// Progress is told how far Import or From has come. May be nil.
 	Progress func(snapshot.Progress)
 

@@ -1,6 +1,8 @@
 package dev
 
 import (
+	"context"
+	"fmt"
 	"net"
 	"os"
 	"slices"
@@ -8,9 +10,11 @@ import (
 	"strings"
 	"testing"
 
+	apiclient "github.com/redoubtdb/redoubt/control/client"
 	"github.com/redoubtdb/redoubt/control/fleet"
 	"github.com/redoubtdb/redoubt/control/token"
 	"github.com/redoubtdb/redoubt/control/wire"
+	"github.com/redoubtdb/redoubt/internal/telemetry/condition"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 )
 
@@ -94,6 +98,44 @@ func TestControlToken(t *testing.T) {
 	if rest := slices.Compact(slices.Clone(secrets[1:])); len(rest) != len(secrets)-1 {
 		t.Error("the same token, though it was no good")
 	}
+}
+
+// The control plane does not manage dev's own cluster, but the console shows it.
+func TestHealthCoversDevsOwnCluster(t *testing.T) {
+	t.Parallel()
+	cfg := withControl(t, t.TempDir())
+	cfg.Replicas = 1
+	d := start(t, cfg)
+	api := d.Endpoints().API
+	secret, err := os.ReadFile(api.TokenFile)
+	must(t, err)
+	ca, err := os.ReadFile(api.CAFile)
+	must(t, err)
+	c, err := apiclient.New(apiclient.Config{URL: api.URL, CA: ca, Token: wire.Secret(strings.TrimSpace(string(secret))), Direct: true})
+	must(t, err)
+	await := func(want wire.Severity, code string) {
+		t.Helper()
+		testenv.Eventually(t, testenv.Patience, "the cluster to be "+string(want), func(ctx context.Context) error {
+			h, err := c.Conditions(ctx)
+			if err != nil {
+				return err
+			}
+			found := h.Where(func(c wire.Condition) bool { return c.Cluster == Cluster && c.Code == code })
+			listed := slices.ContainsFunc(h.Clusters, func(c wire.ClusterHealth) bool { return c.Name == Cluster && c.State == want })
+			if h.State != want || !listed || (code != "" && len(found) == 0) {
+				return fmt.Errorf("%+v", h)
+			}
+			return nil
+		})
+	}
+	await(wire.SeverityOK, "")
+
+	db := client(t, d, 0)
+	must(t, db.Set(t.Context(), "k", "v", 0).Err())
+	must(t, db.ConfigSet(t.Context(), "maxmemory", "1").Err())
+	await(wire.SeverityCritical, condition.MemorySpace)
+	must(t, db.ConfigSet(t.Context(), "maxmemory", "0").Err())
+	await(wire.SeverityOK, "")
 }
 
 func must(t *testing.T, err error) {

@@ -49,7 +49,7 @@ func (d *Dev) importData(ctx context.Context) (err error) {
 // withImport calls fn if the Config names data to begin with, while that can be read.
 func (d *Dev) withImport(ctx context.Context, fn func(context.Context, snapshot.ImportOptions) error) error {
 	o := snapshot.ImportOptions{
-		Name: "import", Shard: Shard, Shards: d.cfg.Shards, Files: d.cfg.Import, Progress: d.cfg.Progress,
+		Name: "import", Shard: Shard, Shards: d.cfg.Shards, Files: d.cfg.Import, Progress: d.cfg.Progress, AllowIncomplete: d.cfg.AllowIncomplete,
 		Databases: d.cfg.Settings.Databases, SkipUnsupported: d.cfg.SkipUnsupported, SkipUnsupportedIndexes: d.cfg.SkipUnsupportedIndexes, Alone: true,
 	}
 	switch {

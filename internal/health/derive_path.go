@@ -50,6 +50,7 @@ func (s subject) checkPath(c Cluster) {
 	s.checkMissingEndpoint(c)
 	s.checkFailureRates(c, witnesses)
 	s.checkDroppedReplies(c)
+	s.checkWaits(c)
 	if len(unprobed) > 0 && !s.reports(unknown, condition.ReportMissing) {
 		s.in("probes").advise(condition.ReportMissing, unknown, "it is unknown whether clients can write: "+strings.Join(unprobed, "; "),
 			"Probes need etcd, and this version on the servers and nodes. `redoubt server ls` and `redoubt cluster show {cluster}` show the versions.")
@@ -362,5 +363,23 @@ func (s subject) checkDroppedReplies(c Cluster) {
 			continue
 		}
 		s.in(n.ID).add(condition.RepliesDropped, warning, "%s has closed a connection at a limit before it had the reply to a write (%d since the node started)", n.ID, v.DroppedWrites)
+	}
+}
+
+// checkWaits reports each budget on its own, because each has another remedy. Readers wait on replicas too.
+func (s subject) checkWaits(c Cluster) {
+	for _, n := range c.Nodes {
+		if n.Answer.Vitals == nil {
+			continue
+		}
+		waits := n.Answer.Vitals.LongestWaits
+		for _, name := range slices.Sorted(maps.Keys(waits)) {
+			if waits[name] < condition.LongWait {
+				continue
+			}
+			budget, _ := condition.BudgetOf(name)
+			message := fmt.Sprintf("a client of %s has waited %.1f s for %s (%s)", n.ID, waits[name].Seconds(), budget.WaitsFor, name)
+			s.in(n.ID+" "+name).advise(condition.ClientsWaiting, warning, message, budget.Advice)
+		}
 	}
 }

@@ -122,6 +122,12 @@ func pathCases() []deriveCase {
 			f.primary.Vitals.DroppedWrites, f.primary.Vitals.SinceDroppedWrite = 100, condition.DroppedReplyShown
 		}},
 
+		{"a long wait", "warning ClientsWaiting shop", func(f *fixture) { f.primary.Vitals.LongestWaits = waited("commits", condition.LongWait) }},
+		{"a throttled write", "", func(f *fixture) { f.primary.Vitals.LongestWaits = waited("log_head", 1500*time.Millisecond) }},
+		{"a long wait on a replica", "warning ClientsWaiting shop", func(f *fixture) {
+			f.cluster.Nodes[1].Answer.Vitals.LongestWaits = waited("client_memory", time.Minute)
+		}},
+
 		{"too old to be probed", "unknown ReportMissing shop", func(f *fixture) { f.probing("abc", insight.Unknown, insight.Unknown) }},
 		{"too old to probe", "unknown ReportMissing shop", func(f *fixture) { f.probing("", fine, fine).machine.Vitals.Probes = nil }},
 		{"old probe", "unknown ReportMissing shop", func(f *fixture) { f.probing("b", fine, fine, func(c *probe.Cluster) { c.Endpoint.Age = time.Hour }) }},
@@ -140,5 +146,48 @@ func pathCases() []deriveCase {
 func TestFailingEndpointShowsInItsMachinesState(t *testing.T) {
 	if state, _ := Derive(healthy().probing("b", insight.Down, insight.Accepted).Facts).OfMachine("b"); state != warning {
 		t.Error(state)
+	}
+}
+
+func waited(budget string, d time.Duration) map[string]time.Duration {
+	return map[string]time.Duration{budget: d}
+}
+
+func TestLongWaitNamesItsBudgetAndRemedy(t *testing.T) {
+	for budget, want := range map[string]struct{ waitsFor, advice string }{
+		"client_memory":   {"room in maxmemory-clients", "Raise maxmemory-clients"},
+		"write_replies":   {"other clients to read", "paused workers"},
+		"stored_replies":  {"relays to acknowledge", "network to the relays"},
+		"commits":         {"etcd to commit", "etcd's disks"},
+		"log_head":        {"room in the log head", "raise head-limit"},
+		"of_a_newer_node": {"a shared budget", "the budget that the message names"},
+	} {
+		managed, byHand := healthy(), healthyByHand()
+		managed.primary.Vitals.LongestWaits = waited(budget, 12340*time.Millisecond)
+		byHand.Unmanaged[0].Nodes[0].Answer.Vitals.LongestWaits = managed.primary.Vitals.LongestWaits
+		for node, facts := range map[string]Facts{"primary": managed.Facts, "a": byHand.Facts} {
+			got := Derive(facts).Conditions
+			if len(got) != 1 {
+				t.Fatalf("%s on %s: %+v", budget, node, got)
+			}
+			message, advice := got[0].Message, got[0].Advice
+			if !strings.Contains(message, "a client of "+node+" has waited 12.3 s for "+want.waitsFor) || !strings.HasSuffix(message, "("+budget+")") {
+				t.Errorf("%s: the message is %q", budget, message)
+			}
+			if !strings.Contains(advice, want.advice) {
+				t.Errorf("%s on %s: the advice is %q", budget, node, advice)
+			}
+		}
+	}
+}
+
+func TestEachBudgetHasItsOwnCondition(t *testing.T) {
+	f := healthy()
+	f.primary.Vitals.LongestWaits = waited("commits", time.Minute)
+	f.Previous = Derive(f.Facts).Conditions
+	f.Now = now.Add(time.Second)
+	f.primary.Vitals.LongestWaits["client_memory"] = time.Minute
+	if got := Derive(f.Facts).Conditions; len(got) != 2 || got[0].Since.Equal(got[1].Since) {
+		t.Errorf("%+v", got)
 	}
 }

@@ -21,6 +21,7 @@ type Examination struct {
 	// These are set only in Facts.Examination.
 	Clocks      Clocks
 	Directories []Directory
+	MasterKeys  MasterKeys
 
 	// These are set only in Cluster.Examination.
 	Shards    []int           // those that were examined
@@ -73,6 +74,7 @@ func (s subject) checkExamination(e *Examination) {
 	}
 	s = s.examining()
 	e.check(s)
+	e.MasterKeys.check(s.in("master keys").under(condition.AreaStore))
 	e.Clocks.check(s.under(condition.AreaClocks))
 	for _, d := range e.Directories {
 		d.check(s.in(d.Path).under(condition.AreaDisks))

@@ -74,6 +74,10 @@ func scrubbed(s scrub.Status) func(*byHand) {
 	return func(d *byHand) { d.cluster.Scrubs[0] = s }
 }
 
+func masterKeys(inUse []string, copies ...string) func(*byHand) {
+	return func(d *byHand) { d.Examination.MasterKeys = MasterKeys{InUse: inUse, Copies: copies} }
+}
+
 var errAway = errors.New("away")
 
 // Each fault gives exactly one condition. What only looks like a fault gives none.
@@ -115,6 +119,10 @@ var examinedCases = []struct {
 	{"warning BucketUnsafe", "store", "write failed", func(d *byHand) { d.store.Conditions = errAway }},
 	{"critical BucketUnsafe", "store", `"tidy"`, func(d *byHand) { d.store.Rules = []string{"tidy"} }},
 	{"unknown ReportMissing", "store", "lifecycle", func(d *byHand) { d.store.RulesErr = errAway }},
+	{"unknown ReportMissing", "store", "master key file#1 has a copy", masterKeys([]string{"file#1", "file#1", ""})},
+	{"warning KeyCopyIncomplete", "store", "lacks the master key file#2", masterKeys([]string{"file#1", "file#2"}, "file#1")},
+	{"", "", "a complete copy of the key", masterKeys([]string{"file#1"}, "file#0", "file#1")},
+	{"", "", "a key in KMS", masterKeys([]string{"awskms:arn"})},
 	{"critical NoPrimary shop", "nodes", "no primary", func(d *byHand) { d.shard.Leader, d.cluster.Nodes = nil, nil }},
 	{"warning ReplicaMissing shop", "nodes", "no replica", func(d *byHand) { d.b.Role = "loading" }},
 	{"unknown ReportMissing shop", "nodes", "zones of some", func(d *byHand) { d.a.AZ, d.b.AZ = "", "" }},

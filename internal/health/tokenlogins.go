@@ -28,6 +28,11 @@ func (s subject) checkTokenLogins(c Cluster) {
 		}
 	}
 
+	for _, url := range mismatchedIssuers(c.Nodes) {
+		url = printable.Line(url)
+		s.in("issuer "+url).add(condition.IssuerKeyUnknown, warning, "logins with tokens of %s have failed, because none of the keys from its --keys-file has signed them", url)
+	}
+
 	if !c.TokenUsers && len(c.IssuerKeys) == 0 {
 		return
 	}
@@ -40,4 +45,21 @@ func (s subject) checkTokenLogins(c Cluster) {
 	if len(old) > 0 {
 		s.add(condition.TokenLoginUnsupported, warning, "logins with tokens fail on these nodes, which are too old: %s", strings.Join(old, ", "))
 	}
+}
+
+// mismatchedIssuers returns the sorted URLs of the issuers whose given keys have recently refused a token on any node.
+func mismatchedIssuers(nodes []Node) []string {
+	var urls []string
+	for _, n := range nodes {
+		if n.Answer.Vitals == nil {
+			continue
+		}
+		for url, age := range n.Answer.Vitals.KeyMismatches {
+			if age < condition.KeyMismatchShown {
+				urls = append(urls, url)
+			}
+		}
+	}
+	slices.Sort(urls)
+	return slices.Compact(urls)
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
@@ -15,6 +16,7 @@ import (
 	"github.com/redoubtdb/redoubt/internal/history/verdict"
 	"github.com/redoubtdb/redoubt/internal/jobs/admin"
 	"github.com/redoubtdb/redoubt/internal/telemetry/condition"
+	"github.com/redoubtdb/redoubt/node/observer"
 )
 
 // Manager returns the facts of a cluster's control plane, and what that has stored about the cluster. It is for
@@ -41,6 +43,13 @@ func (f *Facts) Cluster(name string) *Cluster {
 	c := &Cluster{Spec: spec.Cluster{Name: name}, Unmanaged: true}
 	f.Unmanaged = append(f.Unmanaged, c)
 	return c
+}
+
+// GatherUnmanaged adds the facts of a cluster that runs next to a control plane, but not under it. It follows Gather.
+func (f *Facts) GatherUnmanaged(ctx context.Context, etcd *clientv3.Client, name string, o *observer.Observer) {
+	if c := f.Cluster(name); c.Unmanaged {
+		c.Err = c.readLive(ctx, etcd, o, time.Now().Add(handoverTime))
+	}
 }
 
 // deployment is the part of a subject that decides which advice fits.

@@ -34,7 +34,7 @@ type laptop struct {
 }
 
 // nodePorts are those that other clusters may have, a third on each host.
-const nodePorts = 18
+const nodePorts = 36
 
 func startLaptop(t *testing.T) *laptop {
 	t.Helper()

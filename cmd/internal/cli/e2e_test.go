@@ -266,6 +266,7 @@ func TestSnapshots(t *testing.T) {
 		{[]string{"snapshot", "create", "--name", "a/b"}, exit.Usage, "bad name"},
 		{[]string{"snapshot", "create", "--name", "x", "--up-to", "999"}, exit.Failed, "beyond the end"},
 		{[]string{"snapshot", "gc", "--keep-snapshots", "0"}, exit.Usage, "at least 1"},
+		{[]string{"snapshot", "gc", "--log-only", "--delete-named"}, exit.Usage, "cannot be combined"},
 	} {
 		if _, stderr, code := cli(t, with(c.args...)...); code != c.code || !strings.Contains(stderr, c.want) {
 			t.Errorf("%q: exit code %d, %s; want %d and %q", c.args, code, stderr, c.code, c.want)
@@ -273,12 +274,15 @@ func TestSnapshots(t *testing.T) {
 	}
 
 	awaitSealed(t, dir)
-	dry := readJSON[snapshotcmd.GCResult](t, with("snapshot", "gc", "--log-retention", "0", "--keep-snapshots", "1", "--dry-run")...)
+	dry := readJSON[snapshotcmd.GCResult](t, with("snapshot", "gc", "--log-retention", "0", "--keep-snapshots", "1", "--delete-named", "--dry-run")...)
 	if dry.Plan.Objects() < 3 || dry.Stored != "" || len(readJSON[[]snapshotcmd.Summary](t, with("snapshot", "ls")...)) != 2 {
 		t.Errorf("gc --dry-run: %+v", dry)
 	}
 	clitest.WantContains(t, "gc", mustCLI(t, with("snapshot", "gc", "--log-retention", "0", "--keep-snapshots", "1")...),
-		"keep    snapshot "+second.Name, "delete  snapshot first", "delete  shards/0000/segments/", "The plan is in s3://redoubt/dev/gc/")
+		"keep    snapshot "+second.Name, "keep    snapshot first, which is named", "delete  shards/0000/segments/", "The plan is in s3://redoubt/dev/gc/")
+	clitest.WantContains(t, "verify after gc", mustCLI(t, with("snapshot", "verify", "first")...), "first: ok")
+	clitest.WantContains(t, "gc --delete-named", mustCLI(t, with("snapshot", "gc", "--log-retention", "0", "--keep-snapshots", "1", "--delete-named")...),
+		"keep    snapshot "+second.Name, "delete  snapshot first")
 	clitest.WantContains(t, "gc again", mustCLI(t, with("snapshot", "gc", "--log-retention", "0", "--keep-snapshots", "1")...), "There is nothing to delete.")
 	if _, stderr, code := cli(t, with("snapshot", "rm", second.Name)...); code != exit.Failed || !strings.Contains(stderr, "is needed") {
 		t.Errorf("rm of the only base: exit code %d, %s", code, stderr)
@@ -354,8 +358,21 @@ func TestFailover(t *testing.T) {
 			t.Errorf("after the failover the successor is a %v", role)
 		}
 	}
+	// A node publishes its role in etcd after it has taken it.
+	awaitReplica := func(i int) {
+		t.Helper()
+		testenv.Eventually(t, testenv.Patience, "the replica's registration", func(context.Context) error {
+			if status := mustCLI(t, "status", "--dir", dir); !strings.Contains(status, nodes[i].ID+"  replica") {
+				return errors.New(status)
+			}
+			return nil
+		})
+	}
+	awaitReplica(1)
 	expect(readJSON[admin.FailoverResult](t, "failover", "--dir", dir), 0, 1)
+	awaitReplica(0)
 	expect(readJSON[admin.FailoverResult](t, "failover", "--dir", dir, "--to", nodes[0].ID), 1, 0)
+	awaitReplica(1)
 	clitest.WantContains(t, "failover", mustCLI(t, "failover", "--dir", dir, "--to", nodes[1].ID), "dev-2 at "+nodes[1].Address+" is the primary of shard 0", "the previous primary was dev-1")
 	clitest.WantContains(t, "failover to the primary", mustCLI(t, "failover", "--dir", dir, "--to", nodes[1].ID), "dev-2 is already the primary of shard 0")
 	if _, stderr, code := cli(t, "failover", "--dir", dir, "--to", "dev-9"); code != exit.NotFound || !strings.Contains(stderr, `no replica "dev-9" (its replicas: dev-1)`) {

@@ -23,7 +23,7 @@ func TestImportIntoShards(t *testing.T) {
 		t.Errorf("import twice: exit code %d, %s", code, stderr)
 	}
 	mustCLI(t, line("snapshot verify")...)
-	mustCLI(t, line("snapshot gc --keep-snapshots 1 --log-retention 0")...)
+	mustCLI(t, line("snapshot gc --keep-snapshots 1 --log-retention 0 --delete-named")...)
 
 	runInBackground(t, line("node --cluster-enabled")...)
 	c.set(t, "foo", "later")

@@ -126,8 +126,8 @@ var writingTools = []toolCase{
 	tool("snapshot import --cluster $NAME-d --from-cluster $NAME --from-snapshot part", prints("keys +3,"), prints("keys +3,"), fails("only the data of shard 0")),
 
 	tool("snapshot create --name second --shard 1", fails("shard 1.*not initialized"), fails("shard 1.*not initialized"), prints("holds only shard 1")),
-	tool("snapshot gc --dry-run --keep-snapshots 1 --log-retention 0", prints("delete +snapshot all"), prints("delete +shards/0000/"), prints("delete +shards/0000/", "keep +snapshot second")),
-	tool("snapshot gc --dry-run --keep-snapshots 1 --log-retention 0 $FILE0", prints("delete +snapshot all"), prints("delete +shards/0000/", "!/0001/", "!snapshot second")),
+	tool("snapshot gc --dry-run --keep-snapshots 1 --log-retention 0 --delete-named", prints("delete +snapshot all"), prints("delete +shards/0000/"), prints("delete +shards/0000/", "keep +snapshot second")),
+	tool("snapshot gc --dry-run --keep-snapshots 1 --log-retention 0 --delete-named $FILE0", prints("delete +snapshot all"), prints("delete +shards/0000/", "!/0001/", "!snapshot second")),
 	tool("snapshot rm past", prints("past was removed")),
 	tool("snapshot show past", missing("past")),
 

@@ -95,20 +95,21 @@ func TestRestoreWithAToken(t *testing.T) {
 	reader.run(exit.OK, "by user (token:", "history", "--escaped", `\x00\xff`)
 
 	// maxmemory stops a restore at a known place. It is canceled once, and then started again.
-	do("CONFIG", "SET", "maxmemory", "1mb")
+	do("SET", "spare", strings.Repeat("x", 1<<20))
+	do("SETRANGE", "ballast", freeMemory(t, shop)-2<<20, "x") // which leaves 1 MiB, because the string gets room to grow
 	operator.run(exit.Failed, "Raise maxmemory", "restore", "--before-flush", "--yes")
 	operator.run(exit.Failed, "--resume", "restore", "--before-flush", "--yes")
 	operator.run(exit.OK, "", "restore", "--cancel")
 	operator.run(exit.NotFound, "no unfinished restore", "restore", "--resume")
-	do("CONFIG", "SET", "maxmemory", "2mb")
+	do("DEL", "spare")
 	operator.run(exit.Failed, "Raise maxmemory", "restore", "--before-flush", "--yes")
 	stopped := operator.status()
 	if stopped.State != restore.Unfinished || stopped.Created == 0 {
 		t.Fatalf("at maxmemory: %+v", stopped)
 	}
-	consumed := job(int(do("DBSIZE").(int64)) - 2) // the last one that was restored
+	consumed := job(int(do("DBSIZE").(int64)) - 3) // the last one that was restored, besides the binary key and the ballast
 	do("GETDEL", consumed)
-	do("CONFIG", "SET", "maxmemory", "64mb")
+	do("DEL", "ballast")
 	do("SET", job(jobs-1), "new")
 
 	following, stopFollowing := context.WithCancel(t.Context())
@@ -195,6 +196,18 @@ func TestRestoreWithAToken(t *testing.T) {
 		}
 	}
 	changesMatchDirectAccess(t, l, reader, key)
+}
+
+// freeMemory returns how far a node is below its maxmemory.
+func freeMemory(t *testing.T, node *redis.Client) int {
+	t.Helper()
+	info := node.InfoMap(t.Context(), "memory")
+	limit, err1 := strconv.Atoi(info.Item("Memory", "maxmemory"))
+	used, err2 := strconv.Atoi(info.Item("Memory", "used_memory"))
+	if err := errors.Join(info.Err(), err1, err2); err != nil {
+		t.Fatal(err)
+	}
+	return limit - used
 }
 
 // restoreProcess waits until the control plane has a child for a restore, other than a former one, and returns its ID.

@@ -57,15 +57,15 @@ func TestRestoreHistoryAndChangesOnShards(t *testing.T) {
 	// The control plane begins a restore and stops at the second shard. The command finishes it directly.
 	second, err := shop.MasterForKey(ctx, "a")
 	must(err)
-	must(second.ConfigSet(ctx, "maxmemory", "1").Err())
+	must(second.SetRange(ctx, "{a}ballast", int64(freeMemory(t, second)), "x").Err())
 	operator.run(exit.Failed, "Raise maxmemory", "restore", "--before-flush", "--yes")
 	if s := operator.status(); s.State != restore.Unfinished || s.Created != 1 || s.Steps != 2 {
 		t.Fatalf("at maxmemory: %+v", s)
 	}
-	must(second.ConfigSet(ctx, "maxmemory", "64mb").Err())
+	must(second.Del(ctx, "{a}ballast").Err())
 	undo := find(`before this restore is --at-seq (0:\d+,1:\d+)\.`, direct("restore", "--resume"))
 	expect("v2,v1")
-	operator.run(exit.OK, "2 deleted", "restore", "--at-seq", undo, "--exact", "--yes")
+	operator.run(exit.OK, "2 deleted", "restore", "--at-seq", undo, "--exact", "--match", "[ab]", "--yes")
 	expect(",")
 
 	l.cli("cluster", "update", "shop", "--num-shards", "1", "--wait")
@@ -84,7 +84,7 @@ func TestRestoreHistoryAndChangesOnShards(t *testing.T) {
 	if got := l.countHistoryPages("a"); got != 7 {
 		t.Errorf("the history has %d pages of one change", got)
 	}
-	stream := []string{"changes", "--from", "oldest", "--once", "--values", "--json", "--position-file", t.TempDir() + "/position"}
+	stream := []string{"changes", "--from", "oldest", "--once", "--match", "[ab]", "--values", "--json", "--position-file", t.TempDir() + "/position"}
 	if got := reader.run(exit.OK, `"shard":1`, stream...); strings.Count(got, `"SET"`) != 3 {
 		t.Errorf("the changes:\n%s", got)
 	}

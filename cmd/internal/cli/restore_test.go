@@ -65,11 +65,21 @@ func TestRestoreCommand(t *testing.T) {
 	if r := readJSON[restorecmd.Report](t, with("--before-flush", "--escaped", "--match", `\x61,b`, "--yes")...); r.Result.Created != 1 || r.Result.State != restore.Finished {
 		t.Errorf("got %+v", r.Result)
 	}
-	if out, err := answer("Y\r\n"); err != nil || !strings.Contains(out, "Restored 1 of 1 key") || c.DBSize(ctx).Val() != 4 {
+	if out, err := answer("Y\r\n"); exit.Code(err) != exit.NotFound || !strings.Contains(out, "Restored 1 of 2 keys") || c.DBSize(ctx).Val() != 4 {
 		t.Errorf("after a confirmation: %v\n%s", err, out)
 	}
 	clitest.WantContains(t, "the status", mustCLI(t, with("--status")...), "finished", "1 of 1 key")
 	clitest.WantContains(t, "the history", mustCLI(t, "history", "a,b", "--dir", dir), "RESTORE a,b", "redoubt-restore")
 	flush, hint, _ := cli(t, "history", "a*", "--dir", dir)
 	clitest.WantContains(t, "the history of a pattern", flush+hint, "FLUSHALL", "This command takes one key")
+
+	t.Log("the advice for the key that was left brings back its old value")
+	fails(exit.NotFound, "RENAME", "--before-flush", "--yes")
+	if err := c.Rename(ctx, "c", "c:new").Err(); err != nil {
+		t.Fatal(err)
+	}
+	mustCLI(t, with("--before-flush", "--match", "c", "--yes")...)
+	if old, newer := c.Get(ctx, "c").Val(), c.Get(ctx, "c:new").Val(); old != "1" || newer != "2" {
+		t.Errorf("c is %q, and c:new is %q", old, newer)
+	}
 }

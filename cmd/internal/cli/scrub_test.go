@@ -32,7 +32,7 @@ func TestDamagedStorageIsFoundAndRepaired(t *testing.T) {
 	own, other, status := bucket("S3"), bucket("OTHER"), strings.Join(f.args("status"), " ")
 	f.awaitSealed()
 	mustCLI(t, f.args("snapshot create --name only")...)
-	mustCLI(t, f.args("snapshot gc --keep-snapshots 1 --log-retention 0")...)
+	mustCLI(t, f.args("snapshot gc --keep-snapshots 1 --log-retention 0 --delete-named")...)
 	f.check([]toolCase{tool("verify --only storage", prints("storage of shard 0 +verified")), tool("verify --only disk", misused("memory or storage"))})
 
 	t.Log("one bit of the only snapshot flips")

@@ -137,7 +137,7 @@ func TestCommandsOnAShardedCluster(t *testing.T) {
 		{line("snapshot create --from-node n1 --name lower"), exit.OK, "0, slots 0-8191"},
 		{line("snapshot verify --replay"), exit.OK, "upper"},
 		{line("wal verify --shard 1"), exit.OK, ""},
-		{append([]string{"snapshot", "gc", "--keep-snapshots", "1", "--log-retention", "0"}, all...), exit.OK, "delete  snapshot whole"},
+		{append([]string{"snapshot", "gc", "--keep-snapshots", "1", "--log-retention", "0", "--delete-named"}, all...), exit.OK, "delete  snapshot whole"},
 		{line("snapshot rm earlier"), exit.OK, "was removed"},
 		{line("snapshot show upper"), exit.OK, "1, 0 of them with an expiry"},
 		{line("snapshot import --cluster copy --from-cluster shop --from-snapshot upper"), exit.Failed, "the cluster is sharded, and this is only the data of shard 1"},

@@ -34,6 +34,14 @@ func (data) CheckFiles(_ context.Context, uris []string) (refused, missing spec.
 	return refused, nil, nil
 }
 
+// CheckComplete refuses a single file of the bucket sharded.
+func (data) CheckComplete(_ context.Context, uris []string) (refused spec.Problems, err error) {
+	if len(uris) == 1 && strings.HasPrefix(uris[0], "s3://sharded/") {
+		refused = spec.Problems{{Path: "snapshot_uris", Message: "the set of files is incomplete"}}
+	}
+	return refused, nil
+}
+
 // Changes lacks memory for some patterns: "large" and "crowded" at once, and "growing" after its change.
 // "waiting" lacks it only from "now", which is after entry 7, and otherwise delivers the entry after its start.
 func (data) Changes(ctx context.Context, _ string, _ []string, o changes.Options, deliver func(changes.Batch) error) error {

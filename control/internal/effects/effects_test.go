@@ -107,7 +107,7 @@ func TestEveryClusterFieldIsClassified(t *testing.T) {
 			snapshot_retention_limit availability_zones kms_key_arn encrypt_snapshots ca_generation restarted_at mirror_store mirror_retention
 			defaults_version endpoint_ports default_user`
 		harmless   = "description tags snapshot_window maintenance_window upgrade_policy deletion_protection"
-		atCreation = "skip_unsupported skip_unsupported_indexes standby drill inherit -"
+		atCreation = "skip_unsupported skip_unsupported_indexes allow_incomplete standby drill inherit -"
 	)
 	known := slices.Concat(strings.Fields(described), strings.Fields(harmless), strings.Fields(atCreation), spec.Replaces)
 	for _, f := range reflect.VisibleFields(reflect.TypeFor[spec.Cluster]()) {

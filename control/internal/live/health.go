@@ -26,6 +26,9 @@ func (v *Viewer) readHealth(ctx context.Context) (wire.Health, error) {
 			facts.Installation = &health.Installation{Unreported: true}
 		}
 		facts.Fleet = health.Gather(ctx, v.etcd, "", func(name string) *observer.Observer { return v.cluster(name).observer })
+		for _, name := range v.unmanaged {
+			facts.GatherUnmanaged(ctx, v.etcd, name, v.cluster(name).observer)
+		}
 		h = health.Derive(facts)
 	}
 	v.lastHealth = h

@@ -33,6 +33,7 @@ type Viewer struct {
 	objects s3segments.Config
 	log     *slog.Logger
 
+	unmanaged  []string
 	health     shared[wire.Health]
 	lastHealth wire.Health // only for readHealth
 
@@ -40,9 +41,10 @@ type Viewer struct {
 	clusters map[string]*viewed // nil: Run has ended
 }
 
-// New makes a Viewer. objects is where clusters have their folders.
-func New(etcd *clientv3.Client, objects s3segments.Config, log *slog.Logger) *Viewer {
-	v := &Viewer{etcd: etcd, objects: objects, log: log, clusters: map[string]*viewed{}}
+// New makes a Viewer. objects is where clusters have their folders. Health covers the managed clusters, and those
+// named in unmanaged.
+func New(etcd *clientv3.Client, objects s3segments.Config, log *slog.Logger, unmanaged ...string) *Viewer {
+	v := &Viewer{etcd: etcd, objects: objects, log: log, unmanaged: unmanaged, clusters: map[string]*viewed{}}
 	v.health = shared[wire.Health]{read: v.readHealth, fresh: time.Second, within: health.GatherTimeout}
 	return v
 }

@@ -66,7 +66,8 @@ func (a *attempt) run(ctx context.Context) {
 		_, _ = a.update(ctx, func(j *job) { j.Attempts = 0 }) // for a cancellation; it fails in the other cases
 		return
 	}
-	j, storeErr := a.update(ctx, func(j *job) { j.conclude(result, err) })
+	skipped := a.hideSkipped(ctx, j.Cluster, j.Basis.ID, &result.SkippedKeys)
+	j, storeErr := a.update(ctx, func(j *job) { j.conclude(result, skipped, err) })
 	if storeErr == nil && !j.State.Active() {
 		a.announce(ctx, j)
 		return
@@ -76,11 +77,11 @@ func (a *attempt) run(ctx context.Context) {
 }
 
 // conclude records the outcome of an attempt. The result has no State if nothing is known of the cluster's record.
-func (j *job) conclude(result restore.Result, err error) {
+func (j *job) conclude(result restore.Result, skipped *encrypted, err error) {
 	if result.State != "" {
 		counts := restorewire.EncodeStatus(result.Status)
 		counts.Basis, counts.State, counts.User, counts.SkippedKeys = j.Basis, j.State, j.User, restorewire.EncodeKeys(result.SkippedKeys)
-		j.Restore, j.Begun = counts, result.Steps > 0
+		j.Restore, j.EncryptedSkipped, j.Begun = counts, skipped, result.Steps > 0
 	}
 	j.Progress, j.Problem = nil, ""
 	switch {
@@ -138,7 +139,7 @@ func (a *attempt) work(ctx context.Context, r *restore.Restorer) (result restore
 	case a.job.Attempts > maxAttempts:
 		return result, fmt.Errorf("the control plane stopped %d times before the restore made progress", maxAttempts)
 	}
-	basis, err := restorewire.DecodeBasis(a.job.Basis)
+	basis, err := a.decodeBasis(ctx, a.job.Cluster, a.job)
 	if err != nil {
 		return result, err
 	}
@@ -173,6 +174,7 @@ func (j *job) advance(progress *wire.RestoreProgress, stored *wire.Restore) {
 		return
 	}
 	now := *latest(j, stored)
+	now.Basis = j.Basis // the cluster's has the patterns in clear text
 	if stepsDone(&now) > stepsDone(&j.Restore) {
 		j.Attempts, now.Problem = 0, ""
 	}

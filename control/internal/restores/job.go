@@ -24,6 +24,10 @@ type job struct {
 	// Attempts counts those that have started since the last progress.
 	Attempts int       `json:"attempts,omitempty"`
 	Updated  time.Time `json:"updated"`
+
+	// These replace the patterns of the Basis, and the examples of the SkippedKeys.
+	EncryptedPatterns *encrypted `json:"encrypted_patterns,omitempty"`
+	EncryptedSkipped  *encrypted `json:"encrypted_skipped,omitempty"`
 }
 
 // changeJob applies change to a cluster's job, which has no State if there is none, and stores the result if it
@@ -69,7 +73,7 @@ func (j *job) encode() []byte {
 }
 
 // start makes j the running job of a plan. Starting the same plan again resumes it, or changes nothing.
-func (j *job) start(c Cluster, by string, b wire.RestoreBasis) error {
+func (j *job) start(c Cluster, by string, b storedBasis) error {
 	same := j.State != "" && j.Basis.ID == b.ID
 	switch {
 	case same && j.Basis.Checksum != b.Checksum:
@@ -79,8 +83,9 @@ func (j *job) start(c Cluster, by string, b wire.RestoreBasis) error {
 	case j.State.Active():
 		return fmt.Errorf("%w: %s started it, and it is %s", restore.ErrUnfinished, j.User, j.State)
 	case !same:
-		*j = job{Restore: wire.Restore{Basis: b}}
+		*j = job{}
 	}
+	j.Basis, j.EncryptedPatterns = b.RestoreBasis, b.patterns
 	j.Cluster, j.User, j.State, j.Problem, j.OutOfMemory, j.Attempts = c, by, wire.RestoreRunning, "", false, 0
 	return nil
 }

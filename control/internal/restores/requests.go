@@ -101,11 +101,20 @@ func (s *Service) planResumption(ctx context.Context, c Cluster, by string, prog
 	if j.Begun || j.State != wire.RestoreRunning && j.State != wire.RestoreStopped {
 		return none, restore.ErrNone
 	}
-	basis, err := restorewire.DecodeBasis(j.Basis)
+	basis, err := s.decodeBasis(ctx, c, j)
 	if err != nil {
 		return none, err
 	}
 	return s.runJob(ctx, c, restorejob.Job{Actor: by, Basis: &basis}, progress)
+}
+
+// decodeBasis returns the basis from which a job's plan is made.
+func (s *Service) decodeBasis(ctx context.Context, c Cluster, j *job) (restore.Basis, error) {
+	b, err := s.basisOf(ctx, c, j)
+	if err != nil {
+		return restore.Basis{}, err
+	}
+	return restorewire.DecodeBasis(b)
 }
 
 // Start asks the leader to apply a plan, or to resume it. Errors: ErrOldControlPlane, restore.ErrRequest,
@@ -122,10 +131,14 @@ func (s *Service) Start(ctx context.Context, c Cluster, by string, b wire.Restor
 	} else if len(old) > 0 {
 		return nil, fmt.Errorf("%w: first upgrade %s", ErrOldControlPlane, strings.Join(old, ", "))
 	}
+	stored, err := s.hidePatterns(ctx, c, b)
+	if err != nil {
+		return nil, err
+	}
 	var started bool
 	j, err := s.changeJob(ctx, c, func(j *job) error {
 		was := j.State
-		err := j.start(c, by, b)
+		err := j.start(c, by, stored)
 		started = j.State != was
 		return err
 	})
@@ -135,7 +148,7 @@ func (s *Service) Start(ctx context.Context, c Cluster, by string, b wire.Restor
 	if started {
 		s.note(ctx, c, wire.Normal, "LiveRestoreRequested", "%s requested restore %s, to %s", by, b.ID, moment.Format(b.Time))
 	}
-	return &j.Restore, nil
+	return s.withNames(ctx, c, j, j.Restore), nil
 }
 
 // Get returns a cluster's latest restore. While the primary does not respond, that is the latest one that used the API.
@@ -148,7 +161,7 @@ func (s *Service) Get(ctx context.Context, c Cluster, by string) (*wire.Restore,
 	stored, err := s.ask(ctx, c, by, (*restore.Restorer).Status)
 	switch r := latest(j, stored); {
 	case r != nil:
-		return r, nil
+		return s.withNames(ctx, c, j, *r), nil
 	case err != nil:
 		return nil, err
 	}
@@ -174,7 +187,7 @@ func (s *Service) Cancel(ctx context.Context, c Cluster, by string) (*wire.Resto
 		}
 	}
 	s.note(ctx, c, wire.Normal, "LiveRestoreCancelRequested", "%s canceled restore %s", by, canceled.Basis.ID)
-	return canceled, nil
+	return s.withNames(ctx, c, j, *canceled), nil
 }
 
 // cancelStopped cancels a restore that no control plane is running. The cluster may never have heard of it.

@@ -37,7 +37,7 @@ func TestStart(t *testing.T) {
 		{wire.RestoreFinished, "b", wire.RestoreRunning, false, nil},
 	} {
 		j := &job{Restore: *restoreOf("a", 1, c.was), Begun: true}
-		if err := j.start(Cluster{}, "me", restoreOf(c.id, 1, "").Basis); !errors.Is(err, c.err) || j.State != c.want || j.Begun != c.begun {
+		if err := j.start(Cluster{}, "me", storedBasis{RestoreBasis: restoreOf(c.id, 1, "").Basis}); !errors.Is(err, c.err) || j.State != c.want || j.Begun != c.begun {
 			t.Errorf("%+v: %+v, %v", c, j, err)
 		}
 	}
@@ -62,19 +62,19 @@ func TestFailuresAreRetriedUntilNothingAdvances(t *testing.T) {
 	stored := restoreOf("a", 1, wire.RestoreStopped)
 	stored.Created = 1
 	j.advance(nil, stored)
-	if j.conclude(restore.Result{}, outage); j.State != wire.RestoreRunning || !j.Begun || j.Problem == "" {
+	if j.conclude(restore.Result{}, nil, outage); j.State != wire.RestoreRunning || !j.Begun || j.Problem == "" {
 		t.Errorf("after progress: %+v", j)
 	}
 	j.Attempts = maxAttempts
 	j.advance(nil, stored)
-	if j.conclude(restore.Result{}, outage); j.State != wire.RestoreStopped {
+	if j.conclude(restore.Result{}, nil, outage); j.State != wire.RestoreStopped {
 		t.Errorf("without progress: %+v", j)
 	}
 }
 
 func TestJobBelongsToOneClusterAndLeader(t *testing.T) {
 	s, shop := &Service{Etcd: etcdtest.Client(t)}, Cluster{Name: "shop", Created: time.Unix(1, 0)}
-	start := func(j *job) error { return j.start(shop, "me", restoreOf("a", 1, "").Basis) }
+	start := func(j *job) error { return j.start(shop, "me", storedBasis{RestoreBasis: restoreOf("a", 1, "").Basis}) }
 	if _, err := s.changeJob(t.Context(), shop, start, clientv3.Compare(clientv3.CreateRevision("leader"), ">", 0)); !errors.Is(err, errDeposed) {
 		t.Errorf("a deposed leader: %v", err)
 	}

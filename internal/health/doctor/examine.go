@@ -62,6 +62,8 @@ type Options struct {
 	DevDir  string // of a redoubt dev, whose embedded etcd is held to lower standards
 
 	CertificateFiles []CertificateFile
+	// MasterKeys are the caller's own keys and their copies. The examination adds the nodes' keys.
+	MasterKeys health.MasterKeys
 	// Progress, if set, is told which step is running.
 	Progress func(step string)
 }
@@ -109,7 +111,7 @@ type examination struct {
 }
 
 func newExamination(t Target, o Options) *examination {
-	shared := new(health.Examination)
+	shared := &health.Examination{MasterKeys: o.MasterKeys}
 	return &examination{Options: o, target: t, shared: shared, found: shared, headLimits: map[string]int64{}}
 }
 

@@ -24,6 +24,9 @@ func (e *examination) examineCluster(ctx context.Context, cluster admin.Cluster,
 	if c.Live == nil {
 		c.Err = cmp.Or(c.Err, err)
 	}
+	for _, n := range c.Nodes {
+		e.shared.MasterKeys.InUse = append(e.shared.MasterKeys.InUse, n.Encryption.MasterKey)
+	}
 	e.examineAdditionalEtcds(ctx)
 	return err
 }

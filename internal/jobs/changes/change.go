@@ -59,7 +59,7 @@ type Change struct {
 	Values   []Value   `json:"values,omitempty"`
 }
 
-// Effect is a command whose outcome depends on nothing but the data.
+// Effect is a command whose outcome depends on nothing but the data. In a filtered stream, it names no excluded key.
 type Effect struct {
 	DB      int     `json:"db"`
 	Keys    []Bytes `json:"keys"` // that it changes

@@ -277,7 +277,7 @@ func TestDeltaStream(t *testing.T) {
 	w.Write("0 RPUSH l "+strings.Join(members, " "), "0 HSET h "+strings.Join(members, " ")+"; 0 HPEXPIREAT h 9 FIELDS 1 0", "1 XADD x 1-1 f v; 1 PEXPIREAT x 7", "0 SET s v")
 	w.Write("0 RPUSH l a; 0 HDEL h 2; 0 RENAME s t")
 	expect(t, s, "2", Options{Deltas: true, Match: []string{"[lt]"}},
-		`0 RPUSH l a; 0 l~{"length":3073,"splices":[{"at":3072,"insert":["a"]}]}; 0 RENAME s t; 0 t~{"length":1,"value":"v"}`)
+		`0 RPUSH l a; 0 l~{"length":3073,"splices":[{"at":3072,"insert":["a"]}]}; 0 RENAME  t; 0 t~{"length":1,"value":"v"}`)
 	fromDeltas, fromValues := mirror{}, mirror{}
 	all, err := read(t, s, "2", Options{Deltas: true, Snapshot: true})
 	must(t, err)

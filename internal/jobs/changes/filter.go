@@ -21,9 +21,10 @@ var table = sync.OnceValue(func() *command.Table {
 
 // reach is what an effect changes. With nothing in it, that is the function libraries.
 type reach struct {
-	keys []int // arguments; none: any key
-	dbs  []int // that they are changed in
-	all  bool  // every database
+	keys    []int // arguments; none: any key
+	dbs     []int // that they are changed in
+	all     bool  // every database
+	sources []int // arguments of the keys that it only reads, in the effect's database
 }
 
 // reachOf asks the command table for the keys. Which database a command changes is not in there.
@@ -37,6 +38,8 @@ func reachOf(f wal.Effect) (reach, error) {
 	for _, k := range keys {
 		if k.Flags&command.KeyRO == 0 {
 			r.keys = append(r.keys, k.Index)
+		} else {
+			r.sources = append(r.sources, k.Index)
 		}
 	}
 	db := func(arg int) int {
@@ -65,6 +68,8 @@ func reachOf(f wal.Effect) (reach, error) {
 type filter struct {
 	match func(key []byte) bool // nil: all keys
 	dbs   []int                 // none: all
+	// whole leaves a wanted effect's other keys in it. The history of a key is there to show which command changed it.
+	whole bool
 }
 
 func newFilter(o Options) filter {
@@ -96,6 +101,70 @@ func (f filter) wants(args [][]byte, r reach) bool {
 	}
 	return slices.ContainsFunc(r.dbs, f.wantsDB) &&
 		(len(r.keys) == 0 || slices.ContainsFunc(r.keys, func(i int) bool { return f.wantsKey(args[i]) }))
+}
+
+// narrow returns a wanted effect without the names and values of excluded keys, and the keys that it then changes.
+func (f filter) narrow(logged wal.Effect, r reach) (args [][]byte, keys []int, _ error) {
+	var excluded []int
+	for _, i := range r.keys {
+		if !f.wantsKey(logged.Args[i]) {
+			excluded = append(excluded, i)
+		}
+	}
+	for _, i := range r.sources {
+		if !f.wantsDB(logged.DB) || !f.wantsKey(logged.Args[i]) {
+			excluded = append(excluded, i)
+		}
+	}
+	if f.whole || len(excluded) == 0 {
+		return logged.Args, r.keys, nil
+	}
+
+	args = withoutKeys(logged.Args, excluded)
+	r, err := reachOf(wal.Effect{DB: logged.DB, Args: args})
+	return args, slices.DeleteFunc(r.keys, func(i int) bool { return !f.wantsKey(args[i]) }), err
+}
+
+// withoutKeys returns what an effect does to its other keys. excluded are arguments: first changed keys, in order.
+func withoutKeys(args [][]byte, excluded []int) [][]byte {
+	word := func(s string) []byte { return []byte(s) }
+	keepsSource := excluded[0] == 2 // of the commands that take a source and a destination
+
+	switch name := string(bytes.ToUpper(args[0])); {
+	case name == "DEL":
+		return withoutGroups(args, excluded, 1)
+	case name == "MSET":
+		return withoutGroups(args, excluded, 2)
+	case name == "RENAME" && keepsSource:
+		return [][]byte{word("DEL"), args[1]}
+	case name == "LMOVE" && keepsSource && command.EqualFold(args[3], "LEFT"):
+		return [][]byte{word("LPOP"), args[1]}
+	case name == "LMOVE" && keepsSource:
+		return [][]byte{word("RPOP"), args[1]}
+	case name == "SMOVE" && keepsSource:
+		return [][]byte{word("SREM"), args[1], args[3]}
+	case name == "SMOVE":
+		return [][]byte{word("SADD"), args[2], args[3]}
+	}
+
+	// The result comes from keys that the consumer may not see, and the log does not have it. The empty name stands for
+	// them. Only a pattern for all keys matches it, so it is not the name of a selected key.
+	args = slices.Clone(args)
+	for _, i := range excluded {
+		args[i] = []byte{}
+	}
+	return args
+}
+
+// withoutGroups removes keys from a command that has size arguments for each.
+func withoutGroups(args [][]byte, excluded []int, size int) [][]byte {
+	var kept [][]byte
+	from := 0
+	for _, i := range excluded {
+		kept = append(kept, args[from:i]...)
+		from = i + size
+	}
+	return append(kept, args[from:]...)
 }
 
 // unit is one of an entry, valid as long as wal.EachUnitBy says.
@@ -149,16 +218,21 @@ func (f filter) change(u unit, changed func(changedKey)) (Change, error) {
 		}
 		r, err := reachOf(logged)
 		if err != nil {
-			return c, fmt.Errorf("%w: cannot parse %.40q in entry %d", command.ErrBadEffect, logged.Args[0], c.Seq)
+			return c, unparsable(logged, c.Seq)
 		}
 		if !f.wants(logged.Args, r) {
 			continue
 		}
-		e := Effect{DB: logged.DB, Keys: []Bytes{}, Command: []Bytes{bytes.ToUpper(logged.Args[0])}, Expired: logged.Expired}
-		for _, a := range logged.Args[1:] {
+		args, keys, err := f.narrow(logged, r)
+		if err != nil {
+			return c, unparsable(logged, c.Seq)
+		}
+
+		e := Effect{DB: logged.DB, Keys: []Bytes{}, Command: []Bytes{bytes.ToUpper(args[0])}, Expired: logged.Expired}
+		for _, a := range args[1:] {
 			e.Command = append(e.Command, bytes.Clone(a))
 		}
-		for _, i := range r.keys {
+		for _, i := range keys {
 			key := e.Command[i]
 			e.Keys = append(e.Keys, key)
 			for _, db := range r.dbs {
@@ -173,4 +247,8 @@ func (f filter) change(u unit, changed func(changedKey)) (Change, error) {
 		c.User, c.Client, c.Address = printable.Line(u.by.User), printable.Line(u.by.Client), printable.Line(u.by.Address)
 	}
 	return c, nil
+}
+
+func unparsable(f wal.Effect, seq uint64) error {
+	return fmt.Errorf("%w: cannot parse %.40q in entry %d", command.ErrBadEffect, f.Args[0], seq)
 }

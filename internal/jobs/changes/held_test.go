@@ -104,6 +104,19 @@ func filterAfterwards(t *testing.T, f filter, all, withValues []Change) (kept []
 			if !f.wants(args, r) {
 				continue
 			}
+			args, keys, err := f.narrow(wal.Effect{DB: e.DB, Args: args}, r)
+			must(t, err)
+			e.Command, e.Keys = nil, []Bytes{}
+			for _, arg := range args {
+				e.Command = append(e.Command, arg)
+				// In the generated commands, only the names of keys have a colon.
+				if bytes.Contains(arg, []byte(":")) && !f.wantsKey(arg) {
+					t.Fatalf("%s names an excluded key", args)
+				}
+			}
+			for _, i := range keys {
+				e.Keys = append(e.Keys, args[i])
+			}
 			e.Deltas = slices.DeleteFunc(slices.Clone(e.Deltas), func(d Delta) bool { return excluded(d.DB, d.Key) })
 			for i, d := range e.Deltas {
 				if d.CopyOf == nil || !excluded(d.CopyOf.DB, d.CopyOf.Key) {
@@ -315,7 +328,7 @@ func TestBorrowedKeysGoBeforeTheStreamDoes(t *testing.T) {
 	w.Write("0 SET source 2")
 	w.Write("0 RENAME source k")
 	o := Options{Values: true, Match: []string{"k"}, Budget: NewBudget(testBudget), TempDir: t.TempDir()}
-	expect(t, s, "1", o, `0 COPY source k DB 0 REPLACE; 0 k="1" | 0 RENAME source k; 0 k="2"`)
+	expect(t, s, "1", o, `0 COPY  k DB 0 REPLACE; 0 k="1" | 0 RENAME  k; 0 k="2"`)
 	if loans.Load() != 2 {
 		t.Errorf("the source was borrowed %d times", loans.Load())
 	}
@@ -365,7 +378,7 @@ func TestBorrowingWaitsOutAnOutage(t *testing.T) {
 		}
 		return nil
 	})
-	if want := `0 SET k 1; 0 k="1" | 0 RENAME a k; 0 k=["1"]`; !errors.Is(err, errStop) || brief(got) != want || retries.Load() == 0 {
+	if want := `0 SET k 1; 0 k="1" | 0 RENAME  k; 0 k=["1"]`; !errors.Is(err, errStop) || brief(got) != want || retries.Load() == 0 {
 		t.Errorf("%s after %d retries: %v", brief(got), retries.Load(), err)
 	}
 }

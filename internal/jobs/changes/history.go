@@ -37,7 +37,7 @@ func (s *Source) History(ctx context.Context, o HistoryOptions, fn func(*Change)
 
 // search is History in the log of one shard.
 func (s shardLog) search(ctx context.Context, o HistoryOptions, fn func(*Change) error) (logread.Searched, error) {
-	f := filter{dbs: o.DBs, match: func(key []byte) bool { return bytes.Equal(key, o.Key) }}
+	f := filter{dbs: o.DBs, match: func(key []byte) bool { return bytes.Equal(key, o.Key) }, whole: true}
 	return s.Log.Search(ctx, o.Key, o.Since, o.Progress, func(e *wal.Entry, _ logread.Place) error {
 		return eachUnit(e, func(u unit) error {
 			c, err := f.change(u, nil)

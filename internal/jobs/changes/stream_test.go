@@ -80,11 +80,11 @@ func expect(t *testing.T, s *Source, from string, o Options, want string) {
 func TestFilters(t *testing.T) {
 	w, s := start(t)
 	w.Write("0 set a 1; 0 SET b 2", "0 COPY a c DB 1 REPLACE", "0 MOVE b 2", "0 RENAME a d", "0 SWAPDB 1 3", "4 FLUSHDB", "0 FUNCTION FLUSH", "5 FLUSHALL")
-	expect(t, s, "1", Options{Match: []string{"a*"}}, "0 SET a 1 | 0 RENAME a d | 0 SWAPDB 1 3 | 4 FLUSHDB | 5 FLUSHALL")
+	expect(t, s, "1", Options{Match: []string{"a*"}}, "0 SET a 1 | 0 DEL a | 0 SWAPDB 1 3 | 4 FLUSHDB | 5 FLUSHALL")
 	expect(t, s, "1", Options{DBs: []int{0}}, "0 SET a 1; 0 SET b 2 | 0 MOVE b 2 | 0 RENAME a d | 5 FLUSHALL")
-	expect(t, s, "1", Options{DBs: []int{1}, Values: true}, `0 COPY a c DB 1 REPLACE; 1 c="1" | 0 SWAPDB 1 3 | 5 FLUSHALL`)
+	expect(t, s, "1", Options{DBs: []int{1}, Values: true}, `0 COPY  c DB 1 REPLACE; 1 c="1" | 0 SWAPDB 1 3 | 5 FLUSHALL`)
 	expect(t, s, "1", Options{DBs: []int{0, 2}, Match: []string{"b", "d"}, Values: true},
-		`0 SET b 2; 0 b="2" | 0 MOVE b 2; 0 b=; 2 b="2" | 0 RENAME a d; 0 d="1" | 5 FLUSHALL`)
+		`0 SET b 2; 0 b="2" | 0 MOVE b 2; 0 b=; 2 b="2" | 0 RENAME  d; 0 d="1" | 5 FLUSHALL`)
 	for _, o := range []Options{{DBs: []int{-1}}, {Values: true, Deltas: true}, {Match: []string{""}}, {Match: []string{strings.Repeat("*", maxPattern+1)}}} {
 		if _, err := read(t, s, "1", o); !errors.Is(err, ErrOptions) {
 			t.Errorf("%+v: %v", o, err)

@@ -41,6 +41,7 @@ var permanentErrors = []error{
 	rdb.ErrCorrupt, rdb.ErrNewerVersion, rdb.ErrUnsupported, rdb.ErrTooLarge, rdb.ErrDuplicate,
 	aof.ErrCorrupt, aof.ErrUnsupported, aof.ErrIncomplete, aof.ErrAmbiguous,
 	snapshot.ErrNewerFormat, snapshot.ErrNameTaken, snapshot.ErrEtcdBehind, snapshot.ErrForked, snapshot.ErrDataLeft, snapshot.ErrOutOfReach,
+	snapshot.ErrIncompleteSet,
 	command.ErrBadEffect, wal.ErrNewerFormat, s3segments.ErrNotOwner, etcdfence.ErrSharded,
 }
 

@@ -85,7 +85,7 @@ func TestStalledReplicaHoldsNothingBack(t *testing.T) {
 
 	writeWhileStalled("second", 80) // more than the sockets and the exporter buffer
 	s.says(0, "snapshot create")
-	s.says(0, "snapshot gc --quick --keep-snapshots 1 --log-retention 0")
+	s.says(0, "snapshot gc --quick --keep-snapshots 1 --log-retention 0 --delete-named")
 	redis.Process().Cont()
 	server.await("GET round", "second")
 	check("synced again after a clean-up", 2)

@@ -6,16 +6,13 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/internal/jobs/importer"
-	"github.com/redoubtdb/redoubt/internal/test/cluster"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 )
 
-func TestMissingOrOldClusterIsRefusedAtTheStart(t *testing.T) {
+func TestMissingClusterIsRefusedAtTheStart(t *testing.T) {
 	testenv.Exhaustive(t)
 	s := startSource(t, 0)
 	s.says(3, "export --status", s.Name)
-	s.AddNode(cluster.NodeOptions{Program: testenv.BeforeFinalization(t)})
-	s.says(1, "export --listen "+s.addr(0), "upgrade the cluster first")
 }
 
 func TestRefusalsAreThrottled(t *testing.T) {

@@ -34,7 +34,12 @@ func (a *applying) createIndexes(ctx context.Context) (refused, err error) {
 		}
 		refused = nil
 		for _, create := range left {
-			switch err := l.define(create); {
+			err := l.define(create)
+			if respreply.CannotSkipKeys.In(err) {
+				// The original index held all keys that match it, and so will this one.
+				err = l.define(slices.Concat(create[:2], schema.WithExistingKeys(create[2:])))
+			}
+			switch {
 			case err == nil, respreply.IndexExists.In(err), respreply.ValkeyIndexExists.In(err), respreply.AliasExists.In(err):
 			case wire.Refused(err) && respreply.Code(err) != "OOM":
 				refused = errors.Join(refused, fmt.Errorf("%w: %q: %w", ErrIndexRefused, create[1], err))

@@ -55,6 +55,16 @@ func TestRestoreCreatesMissingIndexes(t *testing.T) {
 	}
 }
 
+func TestIndexWithSkipInitialScanIsRestoredOverItsKeys(t *testing.T) {
+	inShard(t, func(t *testing.T, s *shard) {
+		s.do("FT.CREATE idx PREFIX 2 k SKIPINITIALSCAN SKIPINITIALSCAN SCHEMA f TAG", "HSET k1 f v", "FLUSHALL", "HSET k2 f v")
+		s.restore(Request{BeforeFlush: true})
+		if n := s.do("FT.SEARCH idx @f:{v}").At(0).Int(); n != 2 {
+			t.Errorf("the search finds %d keys", n)
+		}
+	})
+}
+
 func TestIndexesAreRestoredOnAShardWithoutKeys(t *testing.T) {
 	inCluster(t, sim.ShardedOptions{Shards: 2, Nodes: 1}, func(t *testing.T, c *cluster) {
 		c.do(1, "FT.CREATE idx SCHEMA f TAG", "HSET {a}k f v")

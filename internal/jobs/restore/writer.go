@@ -199,12 +199,13 @@ func (w *writer) stageIfLarge(st step) ([]byte, error) {
 	return nil, err
 }
 
-// stage builds a value in the staging key.
+// stage builds a value in the staging key. Its progress and errors do not name the key, because a control plane logs
+// them and stores them in etcd.
 func (w *writer) stage(st step) error {
 	ks := keyspace.New(keyspace.Config{Databases: 1})
 	defer ks.Close()
 	if err := rdb.Restore(st.dump, ks, ks.DB(0), st.key, keyspace.NoExpire); err != nil {
-		return final{fmt.Errorf("decode key %s: %w", shown(0, st.key).Name, err)}
+		return final{fmt.Errorf("decode the value of a key: %w", err)}
 	}
 	value, _ := ks.DB(0).Lookup(st.key)
 
@@ -220,7 +221,7 @@ func (w *writer) stage(st step) error {
 			}
 		}
 		sent, pieces = sent+int64(len(pieces)), pieces[:0]
-		w.report(fmt.Sprintf("restoring %s (%d MiB sent)", shown(0, st.key).Name, sent>>20))
+		w.report(fmt.Sprintf("restoring a large key (%d MiB sent)", sent>>20))
 		return errors.Join(refused, err)
 	}
 	values := datatype.Writer{Emit: func(args ...[]byte) error {
@@ -228,7 +229,7 @@ func (w *writer) stage(st step) error {
 		pieces = appendWords(pieces, "LIVERESTORE", "STAGE", w.Summary.Basis.ID, strconv.Itoa(st.db), string(st.key), place, string(args[0]))
 		for _, arg := range args[2:] {
 			if len(arg) > w.maxBulk {
-				return final{fmt.Errorf("key %s has an element of %d bytes: %w", shown(0, st.key).Name, len(arg), errLongElement)}
+				return final{fmt.Errorf("a key has an element of %d bytes: %w", len(arg), errLongElement)}
 			}
 			pieces = redcon.AppendBulk(pieces, arg)
 		}

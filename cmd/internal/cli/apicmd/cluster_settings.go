@@ -34,7 +34,8 @@ ones below it:
   machine       one server's flags and files
   default       shown only with --all
 
-A value that CONFIG SET has given to one node is not shown.
+CONFIG SET can change notify-keyspace-events and diagnostic settings, such as
+the slow log, on one node. Such a value is not shown.
 
 ` + exit.Help,
 		Example: "  redoubt settings shop\n  redoubt settings shop --all\n  redoubt settings",

@@ -46,7 +46,7 @@ func (o *Options) RunDirect(cmd *cobra.Command, conn *connect.Options, work func
 
 var (
 	credentialsInURL = regexp.MustCompile(`://\S*@`)
-	secretFlag       = regexp.MustCompile(`pass|secret|token`)
+	secretFlag       = regexp.MustCompile(`pass|secret|token|^match$`) // a pattern is often the name of a key
 )
 
 func redactCredentials(text string) string {

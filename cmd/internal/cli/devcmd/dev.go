@@ -149,6 +149,7 @@ func New() *cobra.Command {
 	follow := addFollowFlags(cmd)
 	f.BoolVar(&c.SkipUnsupported, "skip-unsupported", false, "with --import or --from: skip unsupported data, such as module values")
 	f.BoolVar(&c.SkipUnsupportedIndexes, "skip-unsupported-indexes", false, "with --import or --from: skip and list search indexes that cannot be imported, but no keys")
+	f.BoolVar(&c.AllowIncomplete, "allow-incomplete", false, "with --import: import the files even if they hold only some shards of a cluster")
 	f.DurationVar(&c.ManagedLeaseTTL, "managed-lease-ttl", 0, "--lease-ttl for the clusters that the control plane creates")
 	f.Lookup("managed-lease-ttl").Hidden = true // for tests
 	confFile := f.String(flags.Config, "", "redis.conf with the settings and users of the first cluster")

@@ -32,6 +32,9 @@ var ErrUnhealthy = errors.New("the cluster needs attention")
 // ErrUnsafeStore means that `redoubt store check` found a violation.
 var ErrUnsafeStore = errors.New("the store is not safe for Redoubt")
 
+// ErrKeysLeft means that `redoubt restore` has not undone a flush for all keys.
+var ErrKeysLeft = errors.New("the flush is not completely undone")
+
 // Code returns the exit code for an error.
 func Code(err error) int {
 	var usage *usage.Error
@@ -43,7 +46,7 @@ func Code(err error) int {
 	case errors.As(err, &usage), errors.As(err, &invalid), errors.Is(err, dev.ErrConfig), admin.IsMisconfigured(err):
 		return Usage
 	case errors.As(err, &missing), errors.Is(err, ErrDamage), errors.Is(err, ErrUnhealthy), errors.Is(err, ErrUnsafeStore),
-		errors.Is(err, dev.ErrNotRunning), admin.IsMissingOrDamaged(err):
+		errors.Is(err, ErrKeysLeft), errors.Is(err, dev.ErrNotRunning), admin.IsMissingOrDamaged(err):
 		return NotFound
 	}
 	return Failed

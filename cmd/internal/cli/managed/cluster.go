@@ -54,6 +54,7 @@ func Clusters() *resource.Kind[spec.Cluster, spec.Cluster] {
 			f.StringSlice("snapshot-uris", nil, "RDB files to import into the new cluster, such as s3://bucket/dump.rdb")
 			f.Bool("skip-unsupported", false, "skip unsupported data in those files, such as module values")
 			f.Bool("skip-unsupported-indexes", false, "skip unsupported search indexes in those files, but no keys")
+			f.Bool("allow-incomplete", false, "import those files even if they hold only some shards of a cluster")
 			f.Bool("standby", false, "create the standby of the cluster with this name in --mirror-store")
 			f.Lookup("standby").Hidden = true // the former spelling of `redoubt standby create`
 			f.String("restore-from", "", "source cluster for point-in-time recovery")

@@ -120,10 +120,13 @@ func printRestorePlan(w io.Writer, s restore.Summary) error {
 	return err
 }
 
-func printRestoreResult(w io.Writer, r restore.Result) error {
+func printRestoreResult(w io.Writer, r Result) error {
 	var text strings.Builder
 	fmt.Fprintf(&text, "Restored %d of %s: %d created, %d overwritten, %d deleted.\n",
-		r.Created+r.Overwritten+r.Deleted, output.Plural(r.Steps, "key", "keys"), r.Created, r.Overwritten, r.Deleted)
+		r.Created+r.Overwritten+r.Deleted, output.Plural(r.Steps+r.LeftKeys.Count, "key", "keys"), r.Created, r.Overwritten, r.Deleted)
+	if left := r.LeftKeys; left.Count > 0 {
+		fmt.Fprintf(&text, "  left %s changed since (--overwrite resets them): %s\n", output.Plural(left.Count, "key", "keys"), someKeys(left))
+	}
 	skipped := func(n int, why string, seen restore.Keys) {
 		if n == 0 {
 			return

@@ -14,7 +14,7 @@ func TestResultNamesTheKeysToUndo(t *testing.T) {
 		`--exact --escaped --match '\xff\n' --match 'é\\*\"'`: {Match: restore.Patterns{"\xff\n", `é\*"`}},
 		`--at-seq 0.`: {},
 	} {
-		var result restore.Result
+		var result Result
 		var out strings.Builder
 		result.Basis.Request = request
 		if err := printRestoreResult(&out, result); err != nil || !strings.HasSuffix(out.String(), want+"\n") {

@@ -32,6 +32,9 @@ By default it only creates keys that existed then and are missing now. --overwri
 resets keys that have changed, and --exact also deletes keys that did not exist then. In
 every mode, a key that is written after the plan was made is skipped and reported.
 
+The result counts the keys that keep a newer value. With --before-flush, their data from
+before the flush is still missing, so the command says how to get it and exits with 3.
+
 The keys are ordinary logged writes, so "redoubt history" shows them and another restore
 can undo them. The command continues through a failover. If it is interrupted, or stops at
 maxmemory, continue with --resume or give up with --cancel.
@@ -215,7 +218,14 @@ func (o *restoreOptions) showLast(ctx context.Context, w io.Writer, b restoreBac
 // Report is what --json prints.
 type Report struct {
 	Plan   restore.Summary `json:"plan"`
-	Result *restore.Result `json:"result,omitempty"` // nil in a dry run
+	Result *Result         `json:"result,omitempty"` // nil in a dry run
+}
+
+// Result is the outcome of a restore, including the keys for which its plan had no step.
+type Result struct {
+	restore.Result
+	// LeftKeys have changed since the restore point, and keep their newer values.
+	LeftKeys restore.Keys `json:"left_keys"`
 }
 
 func (o *restoreOptions) planAndApply(ctx context.Context, cmd *cobra.Command, b restoreBackend) (err error) {
@@ -243,21 +253,23 @@ func (o *restoreOptions) planAndApply(ctx context.Context, cmd *cobra.Command, b
 	}
 	if !o.dryRun {
 		p = output.NewProgress(cmd.ErrOrStderr(), "restoring")
-		result, failed := b.apply(ctx, p.Count)
+		applied, failed := b.apply(ctx, p.Count)
 		p.Done()
-		report.Result, err = &result, explainResult(cmd.ErrOrStderr(), result, failed)
+		report.Result = &Result{Result: applied, LeftKeys: report.Plan.Changed}
+		err = explainResult(cmd.ErrOrStderr(), *report.Result, failed)
 	}
 	switch r := report.Result; {
 	case *o.json:
 		return errors.Join(err, output.JSON(out, report))
-	case r != nil && r.Steps > 0 && r.State != "":
+	case r != nil && r.Steps+r.LeftKeys.Count > 0 && r.State != "":
 		return errors.Join(err, printRestoreResult(out, *r))
 	}
 	return err
 }
 
 // explainResult says how to continue, and returns the command's error.
-func explainResult(w io.Writer, r restore.Result, err error) error {
+func explainResult(w io.Writer, r Result, err error) error {
+	newer := r.LeftKeys.Count + r.Skipped
 	switch {
 	case errors.Is(err, restore.ErrMemory):
 		return fmt.Errorf("%w, and nothing was evicted for it\nRaise maxmemory (on servers, with `redoubt cluster update NAME --node-memory SIZE`) or free memory.\n"+
@@ -267,6 +279,12 @@ func explainResult(w io.Writer, r restore.Result, err error) error {
 		fmt.Fprintln(w, "The restore is unfinished. Continue it with --resume, or give up with --cancel.")
 	case err == nil && r.Denied > 0:
 		return fmt.Errorf("the user's ACL rules did not allow restoring %s", output.Plural(r.Denied, "key", "keys"))
+	case err == nil && newer > 0 && r.Basis.Request.BeforeFlush:
+		// After another restore point, newer values are the application's normal work. After a flush, they began from nothing.
+		// The advice names single keys, because a second restore of all keys would undo the writes since this one.
+		return fmt.Errorf("%w: the restore left %s that had been written again\n"+
+			"To keep both values of a key, RENAME it, repeat the restore with --match KEY as its only pattern, and merge the two.\n"+
+			"To discard the new value, repeat it with --match KEY --overwrite", exit.ErrKeysLeft, output.Plural(newer, "key", "keys"))
 	}
 	return err
 }

@@ -29,18 +29,23 @@ type GCResult struct {
 	Plan   *snapshot.Plan `json:"plan"`
 	// Managed are the old snapshots that stay because a control plane owns them.
 	Managed []string `json:"managed,omitempty"`
+	// Named are the other old snapshots that stay because they are not automatic.
+	Named []string `json:"named,omitempty"`
 
 	retention snapshot.Retention
 }
 
 func newSnapshotGC() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "gc", Short: "Delete old snapshots and log segments that are no longer needed",
+		Use: "gc", Short: "Delete old automatic snapshots and log segments that are no longer needed",
 		Long: `Deletes everything that is not needed to restore the newest snapshots and the writes
-after them: older snapshots, segments whose entries are in every kept snapshot, and
-objects left behind by crashed nodes and snapshot processes. The snapshots to keep are
+after them: older automatic snapshots, segments whose entries are in the newest snapshots,
+and objects left behind by crashed nodes and snapshot processes. The snapshots to keep are
 downloaded and verified first. A damaged snapshot does not count as kept and is not
 deleted. Nor is a snapshot that a control plane owns. A deletion cannot be undone.
+
+Older named snapshots, which are all that a node did not take automatically, stay and are
+listed. They can be restored without the log. --delete-named deletes them too.
 
 For point-in-time recovery, the log and one snapshot per day are also kept for the
 nodes' --log-retention (24h if no node reports one). This command's --log-retention
@@ -53,7 +58,7 @@ under gc/ in object storage. --dry-run prints the plan and deletes nothing.
 
 ` + exit.Help,
 		Example: `  redoubt snapshot gc --dry-run
-  redoubt snapshot gc --keep-snapshots 7`,
+  redoubt snapshot gc --keep-snapshots 7 --delete-named`,
 		Args: usage.NoArgs,
 	}
 	var o snapshot.GCOptions
@@ -63,6 +68,7 @@ under gc/ in object storage. --dry-run prints the plan and deletes nothing.
 	f.BoolVar(&o.Quick, "quick", false, "read only the snapshots that replace what is deleted, and verify the file sizes of the others")
 	flags.AddRetention(f, &o.Retention)
 	f.BoolVar(&o.LogOnly, "log-only", false, "delete only log segments; old snapshots are kept, but without the log after them")
+	deleteNamed := f.Bool("delete-named", false, "also delete named snapshots that are older than the kept ones")
 	dryRun := f.Bool("dry-run", false, "print the plan and delete nothing")
 	asJSON := output.AddJSONFlag(cmd)
 	t := target.AddFlags(cmd)
@@ -71,10 +77,13 @@ under gc/ in object storage. --dry-run prints the plan and deletes nothing.
 		if o.Keep < 1 {
 			return usage.Errorf(cmd, "--keep-snapshots must be at least 1")
 		}
+		if *deleteNamed && o.LogOnly {
+			return usage.Errorf(cmd, "--log-only deletes no snapshot, and cannot be combined with --delete-named")
+		}
 		s.NoteScope(cmd, target.AllUnlessSet)
 		p := output.NewProgress(cmd.ErrOrStderr(), "listing snapshots and segments")
 		r := GCResult{DryRun: *dryRun}
-		err := collectGarbage(cmd, s, o, p, &r)
+		err := collectGarbage(cmd, s, o, *deleteNamed, p, &r)
 		p.Done()
 		if err != nil {
 			return err
@@ -87,7 +96,7 @@ under gc/ in object storage. --dry-run prints the plan and deletes nothing.
 	return cmd
 }
 
-func collectGarbage(cmd *cobra.Command, s *target.Session, o snapshot.GCOptions, p *output.Progress, r *GCResult) error {
+func collectGarbage(cmd *cobra.Command, s *target.Session, o snapshot.GCOptions, deleteNamed bool, p *output.Progress, r *GCResult) error {
 	ctx := cmd.Context()
 	list := s.Fence().AllNodes // any of them may have the longest retention
 	if s.Select(target.AllUnlessSet).Only {
@@ -108,8 +117,14 @@ func collectGarbage(cmd *cobra.Command, s *target.Session, o snapshot.GCOptions,
 	if r.Plan, err = s.Repo().PlanGC(ctx, o); err != nil {
 		return err
 	}
-	if r.Managed, err = spareClaimed(ctx, s, r.Plan); err != nil || r.DryRun || r.Plan.Objects() == 0 {
+	if r.Managed, err = spareClaimed(ctx, s, r.Plan); err != nil {
 		return err
+	}
+	if !deleteNamed {
+		r.Named = r.Plan.SpareNamed()
+	}
+	if r.DryRun || r.Plan.Objects() == 0 {
+		return nil
 	}
 	if err := bucketclock.CheckCleanUp(ctx, s.Store, r.Plan.CreatedAt); err != nil {
 		return err
@@ -161,6 +176,9 @@ func (r *GCResult) print(w io.Writer) error {
 	}
 	for _, name := range r.Managed {
 		fmt.Fprintf(w, "keep    snapshot %s, which a control plane owns\n", name)
+	}
+	for _, name := range r.Named {
+		fmt.Fprintf(w, "keep    snapshot %s, which is named (--delete-named deletes it)\n", name)
 	}
 	if r.retention.For > 0 {
 		fmt.Fprintf(w, "keep    the log for %s\n", describe.Retention(r.retention))

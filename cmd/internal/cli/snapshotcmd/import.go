@@ -38,6 +38,10 @@ key may appear in only one of the files. Expired keys are skipped, as in Redis.
 Unsupported data, such as module values, fails the import with an error that names it;
 --skip-unsupported imports the rest and lists what was skipped.
 
+The files of a sharded cluster must all be given, unless you add --allow-incomplete. A
+snapshot's files are compared with the manifest.json next to them. Other files of a
+cluster are refused if their keys leave a range of slots empty.
+
 To restore another cluster's snapshot instead of files, use --from-cluster and
 --from-snapshot. The snapshot is read from object storage and verified against its
 manifest, without affecting that cluster. If that cluster's log is encrypted, include
@@ -77,6 +81,7 @@ To seed a "redoubt dev" from a file, use "redoubt dev --import FILE.rdb".
 	cmd.Flags().IntVar(&o.Databases, flags.Databases, keyspace.DefaultDatabases, "number of databases the nodes will have; a file with keys in any other database is rejected")
 	cmd.Flags().BoolVar(&o.SkipUnsupported, "skip-unsupported", false, "skip and list unsupported data, such as module values")
 	cmd.Flags().BoolVar(&o.SkipUnsupportedIndexes, "skip-unsupported-indexes", false, "skip and list search indexes that cannot be imported, but no keys")
+	cmd.Flags().BoolVar(&o.AllowIncomplete, "allow-incomplete", false, "import the files even if they hold only some shards of a cluster")
 	cmd.Flags().StringVar(&from.cluster, "from-cluster", "", "cluster whose snapshot to restore, instead of reading files")
 	cmd.Flags().StringVar(&from.snapshot, "from-snapshot", "", "name of the snapshot to restore")
 	cmd.Flags().StringVar(&from.store, "from-store", "", "--store of the source cluster, on the same S3 service (default: this cluster's)")

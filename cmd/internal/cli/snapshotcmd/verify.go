@@ -42,9 +42,10 @@ because the data keys were deleted with the cluster. For a copy that was made af
 deletion, add --checksums-only.
 
 --replay also rebuilds the same data from the previous snapshot and the log between the
-two, and compares the digests. If that part of the log has been cleaned up, as it usually
-has for the oldest snapshot, the command says so and skips the replay. The replay needs
-memory for a whole shard.
+two, and compares the digests. It exits with 1 if it cannot, for example because that part
+of the log has been cleaned up. Without a name, one replayed snapshot of each shard is
+enough, since the oldest usually has no log before it. The replay needs memory for a
+whole shard.
 
 With --store but no --etcd, the command verifies what that store holds, such as a copy
 made by "redoubt snapshot copy". It does not check the log head, and refuses --replay.
@@ -121,6 +122,9 @@ made by "redoubt snapshot copy". It does not check the log head, and refuses --r
 			err = errors.Join(err, r.err)
 		}
 		err = errors.Join(err, missing)
+		if err == nil && *replay {
+			return requireReplay(cmd.Context(), s, results, len(args) > 0)
+		}
 		if errors.Is(err, keyring.ErrLost) && s.Etcd == nil {
 			// A missing key does not show that the cluster was deleted, so the weaker check is the user's choice.
 			return fmt.Errorf("%w\nNote: a copy that was made after its cluster's deletion needs no data key. Verify it with --checksums-only", err)
@@ -150,6 +154,43 @@ func verifySnapshots(ctx context.Context, s *target.Session, names []string, rep
 		results = append(results, r)
 	}
 	return results, nil
+}
+
+// requireReplay fails if --replay has not compared what it was asked to.
+func requireReplay(ctx context.Context, s *target.Session, results []VerifyResult, named bool) error {
+	if named {
+		return checkReplayed(results, nil)
+	}
+	t, err := s.Fence().Topology(ctx)
+	if err != nil {
+		return err
+	}
+	// A removed shard stays in old snapshots after its log is gone, and no new snapshot could make up for that.
+	return checkReplayed(results, snapshot.RemovedShards(t, s.History().Logs().Head))
+}
+
+// checkReplayed requires a replay, and one for each shard of the results that is not exempt.
+func checkReplayed(results []VerifyResult, exempt map[int]snapshot.Head) error {
+	const advice = "To check a replay, create a snapshot after further writes, and verify that one"
+	var all []snapshot.Verified
+	replayed := map[int]bool{}
+	for _, r := range results {
+		all = append(all, r.Shards...)
+	}
+	for _, v := range all {
+		if v.ReplayedFrom != "" {
+			replayed[v.Shard] = true
+		}
+	}
+	for _, v := range all {
+		if _, ok := exempt[v.Shard]; !ok && !replayed[v.Shard] {
+			return fmt.Errorf("no damage was found, but shard %d was not replayed: %s\n%s", v.Shard, v.ReplaySkipped, advice)
+		}
+	}
+	if len(replayed) == 0 {
+		return fmt.Errorf("there is no snapshot to replay\n%s", advice)
+	}
+	return nil
 }
 
 func printVerified(w io.Writer, results []VerifyResult) error {

@@ -19,6 +19,8 @@ import (
 	"github.com/redoubtdb/redoubt/internal/base/bytesize"
 	"github.com/redoubtdb/redoubt/internal/base/printable"
 	"github.com/redoubtdb/redoubt/internal/crypto/keyring"
+	"github.com/redoubtdb/redoubt/internal/crypto/masterkey"
+	"github.com/redoubtdb/redoubt/internal/health"
 	"github.com/redoubtdb/redoubt/internal/health/doctor"
 	"github.com/redoubtdb/redoubt/internal/telemetry/condition"
 )
@@ -30,6 +32,7 @@ type doctorOptions struct {
 	access           nodeconn.Access
 	headLimit        bytesize.Size
 	certFile, caFile string // of a node
+	keyCopies        []string
 }
 
 // NewDoctor returns `redoubt doctor`.
@@ -64,12 +67,19 @@ found or, with --strict, a warning.`,
 	set.DurationVar(&o.LeaseTTL, "lease-ttl", etcdfence.DefaultLeaseTTL, "the nodes' --lease-ttl")
 	set.StringVar(&o.certFile, "tls-cert-file", "", "a node's certificate file, to check its validity period")
 	set.StringVar(&o.caFile, "tls-ca-cert-file", "", "a node's CA file, to check its validity period")
+	set.StringArrayVar(&o.keyCopies, "key-copy", nil, "a copy of a master key's file, to check that it has the keys in use; repeat it for several files")
 	addSample(cmd, &o.Sample)
 	o.access.AddFlags(cmd)
 	t := target.AddFlags(cmd)
 	t.OrInstallation = true
 	t.Sources.Names = append(t.Sources.Names, "requirepass", "head-limit", "lease-ttl", "tls-cert-file", "tls-ca-cert-file")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		copies, err := readKeyCopies(o.keyCopies, t.Encryption.Specs)
+		if err != nil {
+			return usage.Errorf(cmd, "--key-copy: %w", err)
+		}
+		o.MasterKeys = health.MasterKeys{InUse: t.Master.IDs(), Copies: copies}
+
 		findings, err := o.examine(cmd, t)
 		if err != nil {
 			return err
@@ -87,6 +97,30 @@ found or, with --strict, a warning.`,
 		return err
 	}
 	return cmd
+}
+
+// readKeyCopies returns the IDs of the keys in some files. It refuses the file of a key in use, which is no copy.
+func readKeyCopies(paths, inUse []string) (ids []string, err error) {
+	for _, path := range paths {
+		info, err := os.Stat(path)
+		if err != nil {
+			return nil, err
+		}
+		for _, spec := range inUse {
+			own, _ := masterkey.Path(spec)
+			ownInfo, err := os.Stat(own)
+			if err == nil && os.SameFile(info, ownInfo) {
+				return nil, fmt.Errorf("%s is the key's own file: name a copy that you keep elsewhere", path)
+			}
+		}
+
+		keys, err := masterkey.Open([]string{"file:" + path})
+		if err != nil {
+			return nil, err
+		}
+		ids = append(ids, keys.IDs()...)
+	}
+	return ids, nil
 }
 
 // doctorReport is what `redoubt doctor` prints.

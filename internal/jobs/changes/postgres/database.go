@@ -63,7 +63,7 @@ func (d *database) transact(ctx context.Context, fn func(context.Context, pgx.Tx
 		case err == nil && failed:
 			d.log.Info("PostgreSQL is available again")
 			return nil
-		case err == nil, errors.Is(err, changes.ErrMoved), errors.Is(err, changes.ErrOptions):
+		case err == nil, errors.Is(err, changes.ErrMoved), errors.Is(err, changes.ErrOptions), errors.Is(err, errTooLarge):
 			return err
 		case ctx.Err() != nil:
 			return context.Cause(ctx)

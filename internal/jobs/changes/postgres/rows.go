@@ -3,6 +3,8 @@ package postgres
 import (
 	"bytes"
 	"encoding/hex"
+	"errors"
+	"fmt"
 
 	"github.com/redoubtdb/redoubt/internal/jobs/changes"
 	"github.com/redoubtdb/redoubt/wal"
@@ -21,34 +23,59 @@ CREATE TABLE IF NOT EXISTS %s (
 
 var columns = []string{"seq", "index", "effect", "time", "db", "op", "keys", "command", "after", "cause", "username", "client", "address"}
 
-// maxCell is the size beyond which a cell is NULL. A command may have a gigabyte, and jsonb ends at 256 MiB or 16
-// million elements: one such write must not stop the stream for good.
-const maxCell = 32 << 20
+// maxCell is the most that jsonb can hold. It is checked here because the server answers a row of a gigabyte by closing
+// the connection, which looks like an outage.
+const maxCell = 1<<28 - 1
 
-// rows has one for each effect.
-func rows(all []changes.Change) (rows [][]any) {
+// errTooLarge ends the stream. Any other content of the row would give its readers a wrong copy of the data.
+var errTooLarge = errors.New("a change is too large for PostgreSQL, whose jsonb holds 256 MiB or 16 million elements. " +
+	"Shorten the key or leave it out with --match, and start over with --snapshot and a new table")
+
+// rows has one for each effect. Error: errTooLarge.
+func rows(all []changes.Change) (rows [][]any, _ error) {
 	for _, c := range all {
 		after := make([][]changes.Value, len(c.Effects))
 		for _, v := range c.Values {
 			after[v.Effect] = append(after[v.Effect], v)
 		}
 		for i, f := range c.Effects {
+			command, result, err := cells(f, after[i])
+			if err != nil {
+				return nil, fmt.Errorf("%s of %.100q at position %s: %w", f.Command[0], f.Keys[:min(len(f.Keys), 1)], c.Position, err)
+			}
 			by := []any{c.Cause, orNull(c.User), orNull(c.Client), orNull(c.Address)}
 			if f.Expired {
 				by = []any{wal.ByExpiry.String(), nil, nil, nil}
 			}
-			result := array(after[i])
-			if len(f.Deltas) > 0 {
-				result = array(f.Deltas)
-			}
-			if f.Slots != nil {
-				result = array([]map[string]string{{"slots": f.Slots.String()}})
-			}
-			row := []any{int64(c.Seq), c.Index, i, c.Time, f.DB, string(f.Command[0]), keys(f.Keys), command(f.Command), result}
+			row := []any{int64(c.Seq), c.Index, i, c.Time, f.DB, string(f.Command[0]), keys(f.Keys), command, result}
 			rows = append(rows, append(row, by...))
 		}
 	}
-	return rows
+	return rows, nil
+}
+
+// cells returns the columns command and after. Error: errTooLarge.
+func cells(f changes.Effect, values []changes.Value) (command, after any, err error) {
+	size := 0
+	for _, arg := range f.Command {
+		size += len(arg)
+	}
+	if size > maxCell {
+		return nil, nil, errTooLarge // before it is encoded, which takes several times the memory
+	}
+	if command, err = array(f.Command); err != nil {
+		return nil, nil, err
+	}
+
+	switch {
+	case f.Slots != nil:
+		after, err = array([]map[string]string{{"slots": f.Slots.String()}})
+	case len(f.Deltas) > 0:
+		after, err = array(f.Deltas)
+	default:
+		after, err = array(values)
+	}
+	return command, after, err
 }
 
 func orNull(text string) any {
@@ -58,27 +85,16 @@ func orNull(text string) any {
 	return text
 }
 
-// command does not encode what is too large already.
-func command(args []changes.Bytes) any {
-	if tooLarge(args) {
-		return nil
+// array is NULL without elements. Error: errTooLarge.
+func array[T any](elements []T) (any, error) {
+	if len(elements) == 0 {
+		return nil, nil
 	}
-	return array(args)
-}
-
-func tooLarge(all []changes.Bytes) bool {
-	size := 0
-	for _, b := range all {
-		size += len(b) + 1
+	b := changes.JSON(elements)
+	if len(b) > maxCell {
+		return nil, errTooLarge
 	}
-	return size > maxCell
-}
-
-func array[T any](elements []T) any {
-	if b := changes.JSON(elements); len(elements) > 0 && len(b) <= maxCell {
-		return withoutNUL(b)
-	}
-	return nil
+	return withoutNUL(b), nil
 }
 
 // withoutNUL replaces U+0000, which a JSON document may have and jsonb refuses, with U+FFFD.
@@ -95,10 +111,7 @@ func withoutNUL(text []byte) []byte {
 }
 
 // keys writes those that are no text as PostgreSQL does a bytea.
-func keys(all []changes.Bytes) any {
-	if tooLarge(all) {
-		return nil
-	}
+func keys(all []changes.Bytes) []string {
 	texts := make([]string, len(all))
 	for i, key := range all {
 		if texts[i] = string(key); !key.IsText() {

@@ -17,6 +17,7 @@ import (
 	"strings"
 
 	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/redoubtdb/redoubt/internal/jobs/changes"
 )
@@ -137,7 +138,7 @@ func (s *Sink) Deliver(ctx context.Context, b changes.Batch) error {
 			return err
 		}
 		if len(rest.Changes) > 0 {
-			if inserted, err = tx.CopyFrom(ctx, s.table, columns, pgx.CopyFromRows(rows(rest.Changes))); err != nil {
+			if inserted, err = s.insert(ctx, tx, rest.Changes); err != nil {
 				return err
 			}
 		}
@@ -148,4 +149,23 @@ func (s *Sink) Deliver(ctx context.Context, b changes.Batch) error {
 		s.written += inserted
 	}
 	return err
+}
+
+// insert returns the number of rows. Error: errTooLarge, and those of the server.
+func (s *Sink) insert(ctx context.Context, tx pgx.Tx, all []changes.Change) (int64, error) {
+	rows, err := rows(all)
+	if err != nil {
+		return 0, err
+	}
+	inserted, err := tx.CopyFrom(ctx, s.table, columns, pgx.CopyFromRows(rows))
+	if said, ok := errors.AsType[*pgconn.PgError](err); ok && exceedsJSONB(said) {
+		return 0, fmt.Errorf("%w (%w)", errTooLarge, err)
+	}
+	return inserted, err
+}
+
+// exceedsJSONB recognizes the limits of jsonb's binary form. With too many elements, the server fails to allocate them.
+func exceedsJSONB(said *pgconn.PgError) bool {
+	const programLimitExceeded = "54000"
+	return (said.Code == programLimitExceeded && strings.Contains(said.Message, "jsonb")) || strings.Contains(said.Message, "invalid memory alloc request size")
 }

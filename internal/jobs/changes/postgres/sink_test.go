@@ -228,15 +228,30 @@ func testSink(t *testing.T, direct, url string) {
 		is(t, errors.Join(err, s.Deliver(ctx, batch(0, 1))), nil)
 	})
 	t.Run("any bytes", func(t *testing.T) {
-		b, key, huge := batch(0, 1), changes.Bytes("k\x00"), bytes.Repeat([]byte("k"), maxCell)
+		b, key := batch(0, 1), changes.Bytes("k\x00")
 		b.Changes[0].Effects = []changes.Effect{
 			{Keys: []changes.Bytes{key}, Command: []changes.Bytes{[]byte("DEL"), key}, Expired: true},
-			{Keys: []changes.Bytes{huge}, Command: []changes.Bytes{[]byte("DEL"), huge}},
 		}
 		b.Changes[0].Values = []changes.Value{{Key: key, Type: "none"}}
 		is(t, begun(t, "odd").Deliver(ctx, b), nil)
 		expect(t, `SELECT string_agg(concat_ws(' ', op, keys[1], command, after->0->>'type', cause, username), '; ' ORDER BY effect) FROM odd`,
-			`DEL \x6b00 ["DEL", {"base64": "awA="}] none expiry; DEL client ann`)
+			`DEL \x6b00 ["DEL", {"base64": "awA="}] none expiry`)
+	})
+	t.Run("large values", func(t *testing.T) {
+		set := func(seq uint64, value []byte) changes.Batch {
+			b := batch(seq-1, seq)
+			b.Changes[0].Effects = []changes.Effect{{Keys: []changes.Bytes{[]byte("k")}, Command: []changes.Bytes{[]byte("SET"), []byte("k"), value}}}
+			return b
+		}
+		const size = 33 << 20
+		s, value := begun(t, "large"), bytes.Repeat([]byte("v"), size)
+		b := set(1, value)
+		b.Changes[0].Values = []changes.Value{{Key: []byte("k"), Type: "string", Value: changes.JSON(changes.Bytes(value))}}
+		is(t, s.Deliver(ctx, b), nil)
+		expect(t, `SELECT concat_ws(' ', length(command->>2), length(after->0->>'value')) FROM large`, fmt.Sprint(size, size))
+
+		is(t, s.Deliver(ctx, set(2, make([]byte, maxCell))), errTooLarge)
+		expect(t, `SELECT (SELECT count(*) FROM large) || ' ' || seq FROM large_position`, "1 1")
 	})
 }
 

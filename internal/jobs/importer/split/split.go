@@ -48,11 +48,7 @@ func (s *Splitter) Split(db int, args [][]byte) (p Plan, err error) {
 	s.keys, s.parts = s.keys[:0], s.parts[:0]
 	cmd, unknown := table().Lookup(args)
 	if unknown == nil {
-		find := cmd.AppendKeys
-		if cmd.GetKeys != nil && cmd.Categories&command.CatGeo != 0 {
-			find = cmd.GetKeys // it finds every STORE option, in order
-		}
-		s.keys, _ = find(s.keys, args)
+		s.keys, _ = cmd.AppendKeys(s.keys, args)
 	}
 	if len(s.keys) == 0 {
 		for shard := range s.Shards {
@@ -139,9 +135,8 @@ func (s *Splitter) computed(db int, cmd *command.Command, args [][]byte) (*Trans
 			outputs = append(outputs, args[k.Index])
 		}
 	}
-	// Of several STORE options, GEORADIUS uses the last.
-	if len(outputs) == 0 || len(outputs) > 1 && cmd.Categories&command.CatGeo == 0 {
+	if len(outputs) != 1 {
 		return nil, ErrUnsplittable
 	}
-	return &Transfer{DB: db, Key: outputs[len(outputs)-1], run: func(w *work) error { return w.compute(cmd, args, inputs) }}, nil
+	return &Transfer{DB: db, Key: outputs[0], run: func(w *work) error { return w.compute(cmd, args, inputs) }}, nil
 }

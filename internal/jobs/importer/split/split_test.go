@@ -30,6 +30,8 @@ func TestSplit(t *testing.T) {
 		"SORT a BY nosort STORE a*":                "0[SORT a BY nosort STORE a*]",
 		"SORT a GET b*->f STORE a2":                "0/a2",
 		"GEORADIUS a 0 0 1 m STORE a2 STOREDIST b": "0/b",
+		"GEORADIUS a 0 0 1 m STORE b STORE a2":     "0[GEORADIUS a 0 0 1 m STORE b STORE a2]",
+		"SORT a STORE get STORE b":                 "0/b",
 		"ZUNIONSTORE a 2 a b":                      "0/a",
 		"PFCOUNT a b":                              "",
 		"LMPOP 2 a b LEFT":                         ErrUnsplittable.Error(),
