@@ -27,6 +27,7 @@ const tokyo = `{
 	"aws_availability_zones": {"names": ["ap-northeast-1a", "ap-northeast-1c", "ap-northeast-1d"], "filter": []},
 	"aws_ec2_instance_type_offerings": {"locations": ["ap-northeast-1d", "ap-northeast-1a", "ap-northeast-1c"], "filter": []},
 	"aws_ssm_parameter": {"value": "ami-1"},
+	"aws_default_tags": {"tags": {}},
 	"aws_subnet": {"cidr_block": "10.1.0.0/24", "filter": []},
 	"aws_vpc": {"cidr_block_associations": [{"cidr_block": "10.1.0.0/16", "state": "associated"}], "filter": []}
 }`
@@ -182,6 +183,69 @@ module "redoubt" {
 }
 `
 
+// serversWithLateInputs passes each input through a resource, so that -replace makes it unknown in the plan.
+const serversWithLateInputs = `
+variable "first_zone" {
+  default = "ap-northeast-1a"
+}
+
+resource "aws_subnet" "own" {
+  for_each = toset([var.first_zone, "ap-northeast-1c", "ap-northeast-1d"])
+  vpc_id   = "vpc-1"
+}
+
+resource "terraform_data" "late" {
+  for_each = { vpc = "vpc-1", bucket = "shop", key = "arn:aws:kms:eu-west-1:123456789012:key/mrk-1", client = "sg-1" }
+  input    = each.value
+}
+
+resource "terraform_data" "dependency" {}
+
+module "redoubt" {
+  source                 = "../aws-servers"
+  existing_vpc           = { vpc_id = terraform_data.late["vpc"].output, subnet_ids = { for zone, subnet in aws_subnet.own : zone => subnet.id } }
+  bucket_name            = terraform_data.late["bucket"].output
+  replica_of             = { master_key_arn = terraform_data.late["key"].output }
+  client_security_groups = { app = terraform_data.late["client"].output }
+  depends_on             = [terraform_data.dependency]
+  ` + packageArgument + `
+}
+`
+
+const unknownFixedInput = "A fixed input is unknown until the apply"
+
+// Terraform postpones a condition on an unknown value until the apply, when the servers are already destroyed.
+func TestServersRefuseUnknownFixedInputs(t *testing.T) {
+	t.Parallel()
+	const folder = "probe"
+	b := newBenchInTokyo(t)
+	b.environment = append(b.environment, awsstub.DataVariable+"="+strings.Replace(tokyo, `["ap-northeast-1d",`, `["ap-northeast-1d", "ap-northeast-1e",`, 1))
+	write(t, filepath.Join(b.dir, folder, "main.tf"), serversWithLateInputs)
+	b.mustRun(t, folder, "init", "-no-color", "-backend=false")
+	b.mustRun(t, folder, "apply", "-auto-approve", "-no-color")
+
+	// An input that is not fixed may be unknown.
+	b.mustRun(t, folder, "plan", "-no-color", `-replace=terraform_data.late["client"]`)
+
+	for _, change := range []string{
+		"-var=first_zone=ap-northeast-1e", // sorts last, so all three servers would move
+		`-replace=terraform_data.late["vpc"]`,
+		`-replace=terraform_data.late["bucket"]`,
+		`-replace=terraform_data.late["key"]`,
+		"-replace=terraform_data.dependency", // postpones reading the account and the region
+	} {
+		b.wantRefusal(t, folder, unknownFixedInput, change)
+	}
+
+	// The first destroy stops at the bucket. The second must get as far without the guard's resources.
+	for range 2 {
+		output, err := b.run(folder, "destroy", "-auto-approve", "-no-color")
+		if err == nil || !strings.Contains(output, "BucketNotEmpty") {
+			t.Fatalf("terraform destroy: %v, want BucketNotEmpty in\n%s", err, output)
+		}
+	}
+}
+
 func TestUpgradeOfServersDestroysNothing(t *testing.T) {
 	testenv.Extended(t) // a shallow clone lacks the earlier commit
 	t.Parallel()
@@ -206,6 +270,7 @@ func TestUpgradeOfServersDestroysNothing(t *testing.T) {
 
 	b.copyTree(t)
 	b.mustRun(t, folder, "init", "-no-color", "-backend=false")
+	b.wantRefusal(t, folder, unknownFixedInput, `-replace=aws_subnet.own["ap-northeast-1a"]`)
 	b.mustRun(t, folder, "plan", "-no-color", "-out=plan")
 	var plan struct {
 		Changes []struct {

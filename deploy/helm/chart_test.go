@@ -50,6 +50,37 @@ func TestMistakesAreRefused(t *testing.T) {
 	}
 }
 
+func TestTLSAndKeyAreGivenOrTurnedOff(t *testing.T) {
+	t.Parallel()
+	const noTLS, noKey = "TLS is not configured", "There is no master key"
+	const tlsIsOff, keyIsOff = "tls.enabled is false", "encryption.enabled is false"
+	for set, want := range map[string][]string{
+		"nodes=3":                  {noTLS, noKey},
+		"tls.secret=certs":         {noKey},
+		"tls.enabled=false":        {noKey},
+		"encryption.secret=key":    {noTLS},
+		"encryption.enabled=false": {noTLS},
+
+		// `helm upgrade --reuse-values` of an earlier release has no defaults for the switches.
+		"tls.enabled=null,encryption.enabled=null":                                        {noTLS, noKey},
+		"tls.enabled=null,encryption.enabled=null,tls.secret=certs,encryption.secret=key": nil,
+
+		"tls.enabled=false,encryption.enabled=false":                                        nil,
+		"tls.secret=certs,encryption.secret=key":                                            nil,
+		"tls.secret=certs,config.encryption-key=awskms:ARN":                                 nil,
+		"tls.secret=certs,extraEnv[0].name=REDOUBT_ENCRYPTION_KEY,extraEnv[0].value=file:k": nil,
+		"tls.secret=certs,extraEnv[0].name=TZ,extraEnv[0].value=UTC":                        {noKey},
+		"tls.secret=certs,encryption.secret=key,config.encryption-key=":                     {noKey},
+		"tls.secret=certs,tls.enabled=false,encryption.secret=key,encryption.enabled=false": {tlsIsOff, keyIsOff},
+	} {
+		out, err := helm(t, slices.Concat([]string{"template", "shop", chart, "--set", set}, undecided)...)
+		got := slices.DeleteFunc([]string{noTLS, noKey, tlsIsOff, keyIsOff}, func(problem string) bool { return !strings.Contains(out, problem) })
+		if !slices.Equal(got, want) || (err == nil) != (want == nil) {
+			t.Errorf("%s: got %q and %v, want %q", set, got, err, want)
+		}
+	}
+}
+
 // TestObjectsFitTogether holds what neither a schema nor a process on this machine would notice.
 func TestObjectsFitTogether(t *testing.T) {
 	t.Parallel()
@@ -103,8 +134,8 @@ func TestRelayHasNoCredentials(t *testing.T) {
 		t.Error("the default install has a relay")
 	}
 	manifest := template(t, "-s", "templates/relay.yaml",
-		"--set=relay.enabled=true,relay.tlsSecret=own,tls.secret=PRIVATE,auth.secret=PRIVATE,etcd.tlsSecret=PRIVATE",
-		"--set=store.credentialsSecret=PRIVATE,encryption.secret=PRIVATE,serviceAccount.name=PRIVATE")
+		"--set=relay.enabled=true,relay.tlsSecret=own,tls.enabled=true,tls.secret=PRIVATE,auth.secret=PRIVATE,etcd.tlsSecret=PRIVATE",
+		"--set=store.credentialsSecret=PRIVATE,encryption.enabled=true,encryption.secret=PRIVATE,serviceAccount.name=PRIVATE")
 	if strings.Contains(manifest, "PRIVATE") {
 		t.Errorf("the relay has a credential of the nodes:\n%s", manifest)
 	}

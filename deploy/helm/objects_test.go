@@ -24,8 +24,11 @@ const (
 	patience  = 3 * time.Minute
 )
 
-// least is what every install has to say.
-var least = []string{"--namespace", namespace, "--set", "image.repository=registry.example/redoubt,image.tag=1.0.0,store.url=s3://bucket/prefix"}
+// undecided are the required values, except for the choices about TLS and the master key.
+var undecided = []string{"--namespace", namespace, "--set", "image.repository=registry.example/redoubt,image.tag=1.0.0,store.url=s3://bucket/prefix"}
+
+// least is what every install has to say. The choices are in a file, so that a later file can override them.
+var least = slices.Concat(undecided, []string{"-f", "testdata/unprotected.yaml"})
 
 // object is what the tests read of any kind. Kubernetes's own types would add its modules to go.mod.
 type object struct {

@@ -21,7 +21,7 @@ func TestEtcdQuotaCoversTheShards(t *testing.T) {
 		warns bool
 	}{
 		{"nodes=3", 2 * GiB, false},
-		{"config.head-limit=1GiB,tls.secret=certs", 4 * GiB, false},
+		{"config.head-limit=1GiB,tls.enabled=true,tls.secret=certs", 4 * GiB, false},
 		{"config.head-limit=1000000000", 4e9, false},
 		{sharded(1), 8 * perShard, false},
 		{sharded(3), 8 * perShard, false},

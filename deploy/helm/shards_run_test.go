@@ -47,7 +47,7 @@ func TestEnableClusterModeAndReshard(t *testing.T) {
 	h.addSecret("s3", s3.Env()...)
 	h.addSecret("mine", "password=0123", "token="+strings.Repeat("t", 16), "tls.crt="+string(cert.CertPEM), "tls.key="+string(cert.KeyPEM))
 	r := &rollout{host: h, pods: map[string]*pod{}, values: []string{
-		valuesFor(s3), "--set=nodes=1,drainSeconds=1,auth.secret=mine,metrics.secret=mine,tls.secret=mine,etcd.endpoints={" + etcd.Endpoints()[0] + "}",
+		valuesFor(s3), "--set=nodes=1,drainSeconds=1,auth.secret=mine,metrics.secret=mine,tls.enabled=true,tls.secret=mine,etcd.endpoints={" + etcd.Endpoints()[0] + "}",
 	}}
 	const first, second, named = "Deployment/shop-redoubt", "Deployment/shop-redoubt-shard-1", ",clusterMode.podDomain=" + podDomain
 

@@ -10,11 +10,11 @@ import (
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 )
 
-// The chart's pods go from an image with a lower level to this one, back, and forward again, and `kubectl exec` finalizes.
+// The chart's pods go from the previous release to an image with a higher level, back, and forward again, and `kubectl exec` finalizes.
 func TestImageIsRolledBackAndFinalized(t *testing.T) {
 	testenv.Exhaustive(t)
 	t.Parallel()
-	s3, previous := stores.StartVersityGW(t), testenv.BeforeFinalization(t)
+	s3, previous, next := stores.StartVersityGW(t), testenv.Previous(t), testenv.RedoubtWithTags(t, "nextlevel")
 	h := newHost(t, render(t, valuesFor(s3), "--set=nodes=2"))
 	h.addSecret("s3", s3.Env()...)
 	h.image = previous
@@ -47,9 +47,9 @@ func TestImageIsRolledBackAndFinalized(t *testing.T) {
 	for _, p := range nodes {
 		write(p)
 	}
-	roll("")
+	roll(next)
 	says("finalize`, or until", "status")
 	roll(previous)
-	roll("")
+	roll(next)
 	says("is finalized", "upgrade", "finalize")
 }

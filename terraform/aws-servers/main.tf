@@ -76,9 +76,9 @@ resource "aws_ssm_parameter" "secret" {
   value_wo_version = 1
 }
 
-# A change to one of these would replace the bucket, the master key or all servers at once, so its plan fails.
-resource "terraform_data" "fixed" {
-  for_each = {
+locals {
+  # A change to one of these would replace the bucket, the master key or all servers at once, so its plan fails.
+  fixed = {
     name               = var.name
     architecture       = var.architecture
     availability_zones = jsonencode(var.availability_zones)
@@ -86,11 +86,26 @@ resource "terraform_data" "fixed" {
     existing_vpc       = jsonencode(var.existing_vpc)
     bucket_name        = jsonencode(var.bucket_name)
     replica_of         = jsonencode(var.replica_of)
+
+    # These are part of the bucket's default name. A depends_on of the module can leave them unknown.
+    account_id = local.account_id
+    region     = local.region
   }
-  input = each.value
+
+  # False in the plan that creates the servers, where an input may be unknown.
+  installed = anytrue([for pin in terraform_data.fixed : pin.triggers_replace != plantimestamp()])
+  changed   = local.installed ? [for name, pin in terraform_data.fixed : name if pin.input != local.fixed[name]] : []
+}
+
+resource "terraform_data" "fixed" {
+  for_each = local.fixed
+  input    = each.value
+
+  # Ignored after the creation, so it replaces nothing. It records which plan created this resource.
+  triggers_replace = plantimestamp()
 
   lifecycle {
-    ignore_changes = [input]
+    ignore_changes = [input, triggers_replace]
     postcondition {
       condition     = self.input == each.value
       error_message = "${each.key} cannot change once the servers exist. Set it back to ${self.input}."
@@ -99,4 +114,10 @@ resource "terraform_data" "fixed" {
 
   # Until then, a value that AWS has refused can be corrected.
   depends_on = [aws_volume_attachment.server]
+}
+
+# Terraform postpones a condition on an unknown value until the apply, which first destroys what it replaces.
+# An unknown count fails the plan instead. Its error quotes the line, so the comment there is the message.
+resource "terraform_data" "fixed_inputs_are_known" {
+  count = length(local.changed) # A fixed input is unknown until the apply, and could replace the servers or the bucket. Undo that change, or first apply what the module depends on with -target.
 }

@@ -33,7 +33,7 @@ resource "aws_network_interface" "server" {
   security_groups = [aws_security_group.this.id]
   tags            = { Name = "${var.name}-${each.key}" }
 
-  # terraform_data.fixed cannot judge a value that is unknown until the apply.
+  # Only a corrected zone moves a server.
   lifecycle {
     ignore_changes       = [subnet_id]
     replace_triggered_by = [terraform_data.zone[each.key]]

@@ -1,4 +1,5 @@
-# docs/operating/kubernetes.md is the manual. Required: image.repository, image.tag and store.url.
+# docs/operating/kubernetes.md is the manual. Required: image.repository, image.tag and store.url,
+# and also tls.secret and encryption.secret unless you turn those features off.
 
 image:
   # The repository to which you pushed the image built by `make dist`.
@@ -88,13 +89,17 @@ auth:
   secret: ""
 
 tls:
-  # A Secret with tls.crt and tls.key. If set, clients must connect over TLS.
+  # Clients must connect over TLS. If false, they send their password and data unencrypted.
+  enabled: true
+  # A Secret with tls.crt and tls.key. Required unless enabled is false.
   secret: ""
   # Require client certificates signed by the Secret's ca.crt.
   authClients: false
 
 encryption:
-  # A Secret with the log's master key under "key". For AWS KMS set config.encryption-key.
+  # Require a master key. If false, the data in etcd and in the bucket is unencrypted. A key cannot be removed later.
+  enabled: true
+  # A Secret with the master key under "key". For AWS KMS, set config.encryption-key instead.
   secret: ""
 
 # See docs/operating/kubernetes.md#relays.

@@ -8,8 +8,8 @@ config: {maxmemory: 100000000, protected-mode: no}
 store: {caSecret: certs, credentialsSecret: s3}
 etcd: {endpoints: ["https://etcd.example:2379"], tlsSecret: certs}
 auth: {secret: mine}
-tls: {secret: certs, authClients: true}
-encryption: {secret: mine}
+tls: {enabled: true, secret: certs, authClients: true}
+encryption: {enabled: true, secret: mine}
 relay: {enabled: true, replicas: 1, serverName: localhost}
 mirror: {url: s3://west/prod, endpoint: "https://s3.example", region: west, pathStyle: true}
 service: {type: LoadBalancer, port: 6380, annotations: {example.com/internal: "true"}}

@@ -45,7 +45,35 @@
   {{- end -}}
   {{- $_ := set $c $key $value -}}
 {{- end -}}
+{{- include "redoubt.checkProtection" (list . $c) -}}
 {{- toYaml $c -}}
+{{- end -}}
+
+{{/*
+Refuses values that neither configure nor turn off TLS and the master key. Takes (list $ CONFIG).
+The two switches change no object, so an existing release keeps its mode and its pods.
+Their default is repeated because `helm upgrade --reuse-values` takes the defaults of the chart that it replaces.
+*/}}
+{{- define "redoubt.checkProtection" -}}
+{{- $v := (first .).Values -}}
+{{- $hasKey := get (last .) "encryption-key" -}}
+{{- range $v.extraEnv -}}
+  {{- if and (eq (toString .name) "REDOUBT_ENCRYPTION_KEY") (or .value .valueFrom) }}{{ $hasKey = true }}{{ end -}}
+{{- end -}}
+{{- $wantsTLS := dig "enabled" true $v.tls -}}
+{{- $wantsKey := dig "enabled" true $v.encryption -}}
+{{- $problems := list -}}
+{{- if and $wantsTLS (not $v.tls.secret) -}}
+  {{- $problems = append $problems "TLS is not configured: set tls.secret, or set tls.enabled=false to let clients send their password and data unencrypted. On a release that runs without TLS, tls.enabled=false changes nothing, and tls.secret locks out clients without TLS." -}}
+{{- else if and (not $wantsTLS) $v.tls.secret -}}
+  {{- $problems = append $problems "tls.secret is set, but tls.enabled is false: remove one of them." -}}
+{{- end -}}
+{{- if and $wantsKey (not $hasKey) -}}
+  {{- $problems = append $problems "There is no master key: set encryption.secret or config.encryption-key, or set encryption.enabled=false to store the data unencrypted in etcd and the bucket. On a release that runs without a key, encryption.enabled=false changes nothing, and adding a key cannot be undone." -}}
+{{- else if and (not $wantsKey) $hasKey -}}
+  {{- $problems = append $problems "A master key is set, but encryption.enabled is false: set it to true. Remove the key instead only if no node has run with it." -}}
+{{- end -}}
+{{- if $problems }}{{ fail (join "\n" $problems) }}{{ end -}}
 {{- end -}}
 
 {{/* The Secrets that are mounted, by their folder in /etc/redoubt. */}}

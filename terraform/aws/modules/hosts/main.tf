@@ -66,9 +66,26 @@ locals {
 # is, and clusters that exist need it on hosts to come: see the outputs' precondition.
 resource "terraform_data" "first_binary" {
   input = var.platform.binary.sha256
+
+  # Ignored after the creation, so it replaces nothing. It records which plan created this resource.
+  triggers_replace = plantimestamp()
+
   lifecycle {
-    ignore_changes = [input]
+    ignore_changes = [input, triggers_replace]
   }
+}
+
+locals {
+  # False in the plan that creates the hosts, where the binary may be unknown.
+  installed         = terraform_data.first_binary.triggers_replace != plantimestamp()
+  binary_changed    = local.installed ? terraform_data.first_binary.input != var.platform.binary.sha256 : false
+  drops_only_engine = length(var.engines) == 0 ? local.binary_changed : false
+}
+
+# Terraform postpones a precondition on an unknown value until the apply, which also changes the launch template.
+# An unknown count fails the plan instead. Its error quotes the line, so the comment there is the message.
+resource "terraform_data" "binary_is_known" {
+  count = local.drops_only_engine ? 1 : 0 # redoubt_binary is unknown until the apply, and engines is empty. List the old and the new version in engines, or first apply what redoubt_binary depends on with -target.
 }
 
 # One group a zone: a group over several zones would balance them by ending hosts.
