@@ -39,9 +39,9 @@ test: ## every package's quick tests, the simulation and a failover; needs Go, g
 ci: test ## make test, then linters, the race detector, broken variants, Terraform, Helm, packages, browser and clients
 	@scripts/test ci -after-core
 
-test-all: ## make ci with every version, round and fault campaign; continues an interrupted run of the same tree
-	@scripts/test core -resume
-	@scripts/test all -resume
+test-all: ## make ci with every version, round and fault campaign; continues an interrupted run of the same tree (SHARD=1/3)
+	@scripts/test core -resume $(call flag,shard,SHARD)
+	@scripts/test all -resume $(call flag,shard,SHARD)
 
 test-changed: ## the long tests of the features that a change touches (BASE=main; ARGS=-n lists them)
 	@scripts/test changed $(call flag,base,BASE) $(ARGS)

@@ -9,9 +9,6 @@ import (
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 )
 
-// clusterKinds is how many of memoryKinds are compared: the small values, for which the tables matter most.
-const clusterKinds = 4
-
 // runCluster compares two nodes that differ in --cluster-enabled alone.
 func (b *bencher) runCluster(ctx context.Context, h *testenv.Program, c config, out io.Writer) error {
 	return b.withServers(h, func() error {
@@ -54,7 +51,7 @@ func (b *bencher) compareMemory(ctx context.Context, nodes [2]*server, out io.Wr
 	fmt.Fprintf(out, "\nBytes per key with %d keys, as maxmemory counts them (used_memory_dataset).\n\n", b.keys)
 	fmt.Fprintln(out, "| value | standalone | cluster mode | ratio |")
 	fmt.Fprintln(out, "|---|--:|--:|--:|")
-	for _, k := range memoryKinds()[:clusterKinds] {
+	for _, k := range memoryKinds() {
 		var perKey [2]float64
 		for i, s := range nodes {
 			b.say("memory: %s, %s", k.name, s.name)

@@ -18,10 +18,3 @@ func inMemory(dir string) (bool, error) {
 	kind := uint32(st.Type)
 	return kind == tmpfs || kind == ramfs, nil
 }
-
-// mayLock tells whether a process like this one may lock so many bytes in memory. Pages that
-// cannot be read count against the limit, and take no memory.
-func mayLock(bytes int) bool {
-	m, err := syscall.Mmap(-1, 0, bytes, syscall.PROT_NONE, syscall.MAP_PRIVATE|syscall.MAP_ANON|syscall.MAP_LOCKED)
-	return err == nil && syscall.Munmap(m) == nil
-}

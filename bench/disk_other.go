@@ -7,5 +7,3 @@ import "os"
 func fdatasync(f *os.File) error { return f.Sync() }
 
 func inMemory(string) (bool, error) { return false, nil }
-
-func mayLock(int) bool { return false }

@@ -64,8 +64,6 @@ type config struct {
 	options
 	sets         []string
 	redisOnly    bool
-	memory       bool
-	encrypted    bool
 	fresh        bool
 	scripts      bool
 	json         bool
@@ -75,16 +73,12 @@ type config struct {
 	scale        float64        // multiplies the data of peak and churn
 	churn        time.Duration  // how long a node's data keeps changing at maxmemory; 0: not at all
 	vectors      int            // in the vector indexes; 0: they are not measured
-	gcKeys       int            // strings; 0, and no gcHashes: no look at garbage collection
-	gcHashes     int
-	loadKeys     int   // of the files that are loaded; 0: none
-	search       []int // numbers of documents in a search index
+	search       []int          // numbers of documents in a search index
 	searchQuick  bool
 	starts       []int         // MB of data that nodes start with
 	snapshots    []int         // MB of data that snapshots are created of
 	verifyMB     int           // of data that is verified; 0: none
 	idle         int           // connections that say nothing; 0: no look at them
-	sustain      time.Duration // how long to write without a pause; 0: not at all
 	repeat       time.Duration // for measurements that the host has disturbed
 	zoneLatency  time.Duration // one way
 	zoneRate     int           // writes a second
@@ -164,8 +158,6 @@ func parseFlags(args []string, usage io.Writer) (config, error) {
 	})
 	f.Func("clients", "numbers of connections (default 50,1)", numbers(&c.clients))
 	f.Func("pipelines", "requests sent before their answers are awaited (default 1,16)", numbers(&c.pipelines))
-	f.BoolVar(&c.memory, "memory", false, "measure what -keys keys of each kind take, in place of speed")
-	f.BoolVar(&c.encrypted, "encryption", false, "measure what --encryption-key costs a SET, in place of comparing with Redis")
 	f.BoolVar(&c.fresh, "fresh", false, "measure fresh reads of three nodes against reads of the primary, in place of comparing with Redis")
 	f.BoolVar(&c.scripts, "scripts", false, "measure the CPU time of Lua scripts against Redis 8.8, in place of the other commands")
 	f.Func("sweep", "measure the CPU time of the commands or families that match this `regexp` (. for all), in place of throughput", func(s string) (err error) {
@@ -198,16 +190,12 @@ func parseFlags(args []string, usage io.Writer) (config, error) {
 	f.DurationVar(&c.churn, "churn", 0, "measure the memory of a node at maxmemory while the types and sizes of its values change for so long (20m), in place of speed")
 	f.BoolVar(&c.json, "json", false, "compare JSON.GET with HGET, and the memory of documents with that of hashes, in place of the other commands")
 	f.IntVar(&c.vectors, "vectors", 0, "compare vector search over so many vectors (100000) with hnswlib and faiss, in place of speed")
-	f.IntVar(&c.gcKeys, "gc", 0, "measure what garbage collection does to GET with so many keys (30000000 of 64 bytes are about 4 GiB), in place of speed")
-	f.IntVar(&c.gcHashes, "gc-hashes", 0, "the same with so many hashes of ten fields beside the strings (12000000 are about 4 GiB)")
-	f.IntVar(&c.loadKeys, "load", 0, "measure how long the servers take to load RDB files of so many keys or members, in place of speed")
 	f.Func("starts", "measure starts and failovers with so many MB of data (1000,5000), in place of speed", numbers(&c.starts))
 	f.Func("snapshots", "measure the memory and CPU time of creating snapshots of so many MB (5000) in values of -size bytes, in place of speed", numbers(&c.snapshots))
 	f.Func("search", "measure search indexes of so many documents (100000,1000000), in place of speed", numbers(&c.search))
 	f.BoolVar(&c.searchQuick, "search-quick", false, "with -search, measure only a common word, one user's documents, LOAD with LIMIT, and JSON appends")
 	f.IntVar(&c.verifyMB, "verify", 0, "measure what the verification of so many MB (1000) costs, in place of comparing with Redis")
 	f.IntVar(&c.idle, "idle", 0, "measure what so many idle connections take, in place of speed")
-	f.DurationVar(&c.sustain, "sustain", 0, "measure how many MB/s can be written for so long, in place of speed")
 	f.BoolVar(&c.redisOnly, "redis-only", false, "leave Redoubt out")
 	f.StringVar(&c.redoubt, "redoubt", "", "the redoubt binary (default: built from this tree)")
 	f.StringVar(&c.baseline, "baseline", "", "another redoubt `binary` to measure in -ops installed and installed-*")
@@ -241,7 +229,7 @@ func parseFlags(args []string, usage io.Writer) (config, error) {
 	if c.ops, err = parseOps(ops); err != nil {
 		return config{}, err
 	}
-	if c.rounds < 1 || c.keys < 1 || c.size < 1 || c.migrateMB < 1 || c.etcdCapMB < 1 || c.seconds <= 0 || c.scale <= 0 || c.requests < 0 || min(c.gcKeys, c.gcHashes, c.loadKeys, c.idle, c.vectors, c.verifyMB) < 0 || c.sustain < 0 {
+	if c.rounds < 1 || c.keys < 1 || c.size < 1 || c.migrateMB < 1 || c.etcdCapMB < 1 || c.seconds <= 0 || c.scale <= 0 || c.requests < 0 || min(c.idle, c.vectors, c.verifyMB) < 0 {
 		return config{}, errors.New("-rounds, -seconds, -scale, -keys, -size, -etcd-cap and -migrate must be positive")
 	}
 	if c.zoneRate < 1 || c.zoneLatency < minZoneLatency || c.zoneLatency > maxZoneLatency {
@@ -293,7 +281,7 @@ func run(ctx context.Context, c config, out, progress io.Writer) error {
 			return b.runOnNetwork(ctx, h, c, out)
 		}
 		writeHeader(ctx, out, b)
-		if c.memory || c.encrypted || c.fresh || c.scripts || c.sweep != nil || c.peak != nil || c.hugeKey != nil || c.collections != nil || c.fragmentation != nil || c.full != nil || c.churn > 0 || c.json || c.gcKeys+c.gcHashes+c.loadKeys+c.idle+c.vectors+c.verifyMB+len(c.starts)+len(c.snapshots)+len(c.search) > 0 || c.sustain > 0 {
+		if c.fresh || c.scripts || c.sweep != nil || c.peak != nil || c.hugeKey != nil || c.collections != nil || c.fragmentation != nil || c.full != nil || c.churn > 0 || c.json || c.idle+c.vectors+c.verifyMB+len(c.starts)+len(c.snapshots)+len(c.search) > 0 {
 			return b.runData(ctx, h, c, out)
 		}
 		for _, part := range []struct {
@@ -368,21 +356,6 @@ func run(ctx context.Context, c config, out, progress io.Writer) error {
 
 // runData measures what data does, in place of speed.
 func (b *bencher) runData(ctx context.Context, h *testenv.Program, c config, out io.Writer) error {
-	if c.memory {
-		if err := b.runMemory(ctx, h, c, out); err != nil {
-			return err
-		}
-	}
-	if c.gcKeys+c.gcHashes > 0 {
-		if err := b.runGC(ctx, h, c, out); err != nil {
-			return err
-		}
-	}
-	if c.loadKeys > 0 {
-		if err := b.runLoad(ctx, h, c, out); err != nil {
-			return err
-		}
-	}
 	if len(c.starts) > 0 {
 		if err := b.runStarts(ctx, h, c, out); err != nil {
 			return err
@@ -395,11 +368,6 @@ func (b *bencher) runData(ctx context.Context, h *testenv.Program, c config, out
 	}
 	if c.verifyMB > 0 {
 		if err := b.withServers(h, func() error { return b.runVerify(ctx, h, c, out) }); err != nil {
-			return err
-		}
-	}
-	if c.encrypted {
-		if err := b.runEncryption(ctx, h, c, out); err != nil {
 			return err
 		}
 	}
@@ -467,9 +435,6 @@ func (b *bencher) runData(ctx context.Context, h *testenv.Program, c config, out
 		if err := b.runIdle(ctx, h, c, out); err != nil {
 			return err
 		}
-	}
-	if c.sustain > 0 {
-		return b.runSustain(ctx, h, c, out)
 	}
 	return nil
 }

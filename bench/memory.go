@@ -3,21 +3,14 @@ package main
 import (
 	"context"
 	"fmt"
-	"io"
 	"strconv"
 	"strings"
 	"time"
-
-	"github.com/redoubtdb/redoubt/internal/test/stores"
-	"github.com/redoubtdb/redoubt/internal/test/testenv"
 )
 
 // memoryKind is one kind of value, of which many are stored.
 type memoryKind struct {
 	name string
-	// parts is how many keys of the plain number one key stands for: large values are
-	// fewer.
-	parts int
 	// write is the command that makes the i-th key.
 	write func(i int) (command string, args [][]byte)
 }
@@ -25,43 +18,25 @@ type memoryKind struct {
 // elements is how many fields, members or entries the aggregates have.
 const elements = 10
 
-// memoryKinds are what the report is about. Values are short words that do not
+// memoryKinds are small, so that the tables matter most. Values are short words that do not
 // compress and are no integers unless the name says so.
 func memoryKinds() []memoryKind {
-	many := func(command string, parts, n int, element func(i, j int) []string) func(int) (string, [][]byte) {
-		return func(i int) (string, [][]byte) {
-			args := [][]byte{keyName(i)}
-			for j := range n {
-				for _, s := range element(i, j) {
-					args = append(args, []byte(s))
-				}
-			}
-			return command, args
-		}
-	}
 	word := func(i, j int) string { return fmt.Sprintf("w%07x%x", uint32(i*31+j)*2654435761>>4, j) }
-	pair := func(i, j int) []string { return []string{fmt.Sprintf("field%d", j), word(i, j)} }
-	const large = 1000
 	return []memoryKind{
-		{"string of 64 bytes", 1, func(i int) (string, [][]byte) {
+		{"string of 64 bytes", func(i int) (string, [][]byte) {
 			return "SET", [][]byte{keyName(i), []byte(strings.Repeat(word(i, 0), 8)[:64])}
 		}},
-		{"string, an integer", 1, func(i int) (string, [][]byte) { return "SET", [][]byte{keyName(i), []byte(strconv.Itoa(i * 7))} }},
-		{"string of 64 bytes with an expiry", 1, func(i int) (string, [][]byte) {
+		{"string, an integer", func(i int) (string, [][]byte) { return "SET", [][]byte{keyName(i), []byte(strconv.Itoa(i * 7))} }},
+		{"string of 64 bytes with an expiry", func(i int) (string, [][]byte) {
 			return "SET", [][]byte{keyName(i), []byte(strings.Repeat(word(i, 0), 8)[:64]), []byte("EX"), []byte("1000000")}
 		}},
-		{"hash of 10 fields", 1, many("HSET", 1, elements, pair)},
-		{"list of 10 words", 1, many("RPUSH", 1, elements, func(i, j int) []string { return []string{word(i, j)} })},
-		{"set of 10 integers", 1, many("SADD", 1, elements, func(i, j int) []string { return []string{strconv.Itoa(i + j*1000)} })},
-		{"set of 10 words", 1, many("SADD", 1, elements, func(i, j int) []string { return []string{word(i, j)} })},
-		{"sorted set of 10 words", 1, many("ZADD", 1, elements, func(i, j int) []string { return []string{strconv.Itoa(i + j), word(i, j)} })},
-		{"stream of 10 entries", 10, func(i int) (string, [][]byte) {
-			return "XADD", [][]byte{keyName(i / 10), []byte("*"), []byte("field"), []byte(word(i, 1))}
+		{"hash of 10 fields", func(i int) (string, [][]byte) {
+			args := [][]byte{keyName(i)}
+			for j := range elements {
+				args = append(args, fmt.Append(nil, "field", j), []byte(word(i, j)))
+			}
+			return "HSET", args
 		}},
-		{"hash of 1000 fields", large, many("HSET", large, large, pair)},
-		{"list of 1000 words", large, many("RPUSH", large, large, func(i, j int) []string { return []string{word(i, j)} })},
-		{"set of 1000 words", large, many("SADD", large, large, func(i, j int) []string { return []string{word(i, j)} })},
-		{"sorted set of 1000 words", large, many("ZADD", large, large, func(i, j int) []string { return []string{strconv.Itoa(i + j), word(i, j)} })},
 	}
 }
 
@@ -70,57 +45,6 @@ type footprintOf struct{ used, dataset, rss int64 }
 
 func (f footprintOf) less(g footprintOf) footprintOf {
 	return footprintOf{f.used - g.used, f.dataset - g.dataset, f.rss - g.rss}
-}
-
-// runMemory stores keys of every kind in fresh servers and prints what a key takes.
-func (b *bencher) runMemory(ctx context.Context, h *testenv.Program, c config, out io.Writer) error {
-	fmt.Fprintf(out, "\n## Memory\n\nBytes per key with %d keys (a thousandth as many for large values, a tenth for streams), after subtracting an empty server.\n"+
-		"used is used_memory in Redis, and allocator_allocated after a garbage collection in Redoubt; dataset is used_memory_dataset.\n\n", b.keys)
-	fmt.Fprintln(out, "| value | Redis 8.8 used | Redis 8.8 RSS | redoubt used | redoubt dataset | redoubt RSS | ratio, used | ratio, RSS |")
-	fmt.Fprintln(out, "|---|--:|--:|--:|--:|--:|--:|--:|")
-	for _, k := range memoryKinds() {
-		var of [2]footprintOf
-		err := b.withServers(h, func() error {
-			servers := []*server{redis8.startPlain(h, nil)}
-			if !c.redisOnly {
-				servers = append(servers, startRedoubtNode(h, c.redoubt, stores.StartEtcd(h, 1, stores.EtcdOptions{})))
-			}
-			for i, s := range servers {
-				b.say("memory: %s in %s", k.name, s.name)
-				f, err := b.weigh(ctx, s, k)
-				if err != nil {
-					return fmt.Errorf("%s in %s: %w", k.name, s.name, err)
-				}
-				of[i] = f
-			}
-			return nil
-		})
-		if err != nil {
-			return err
-		}
-		n := max(1, int64(b.keys/k.parts))
-		r, o := of[0], of[1]
-		fmt.Fprintf(out, "| %s | %d | %d | %d | %d | %d | %s | %s |\n", k.name, r.used/n, r.rss/n, o.used/n, o.dataset/n, o.rss/n,
-			times(float64(o.used)/float64(r.used)), times(float64(o.rss)/float64(r.rss)))
-	}
-	return nil
-}
-
-// weigh stores keys of a kind in an empty server and returns what they take.
-func (b *bencher) weigh(ctx context.Context, s *server, k memoryKind) (footprintOf, error) {
-	before, err := footprint(ctx, s)
-	if err != nil {
-		return footprintOf{}, err
-	}
-	commands := b.keys / k.parts
-	if k.parts == elements { // one command an entry
-		commands = b.keys
-	}
-	if err := pour(ctx, s.addr, commands, k.write); err != nil {
-		return footprintOf{}, err
-	}
-	after, err := footprint(ctx, s)
-	return after.less(before), err
 }
 
 const (

@@ -37,10 +37,10 @@ func TestRun(t *testing.T) {
 	}
 }
 
-// TestSustain is the measurement of long writes, idle connections, starts and encryption, small.
-func TestSustain(t *testing.T) {
+// TestIdleAndStarts is the measurement of idle connections and of starts, small.
+func TestIdleAndStarts(t *testing.T) {
 	testenv.Exhaustive(t)
-	c, err := parseFlags([]string{"-idle", "200", "-sustain", "50ms", "-encryption", "-starts", "7", "-clients", "1", "-rounds", "1", "-requests", "40", "-keys", "100"}, io.Discard)
+	c, err := parseFlags([]string{"-idle", "200", "-starts", "7", "-clients", "1", "-rounds", "1", "-requests", "40", "-keys", "100"}, io.Discard)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -48,7 +48,7 @@ func TestSustain(t *testing.T) {
 	if err := run(testContext(t), c, &out, t.Output()); err != nil {
 		t.Fatal(err)
 	}
-	for _, want := range []string{"\n| Redis 8.8 | ", "\n| redoubt, 1 etcd member | ", "\n| 1 | 64 KiB | ", "\n| 3 | 1 KiB | ", "\n| 1 | 16 | ", "\n| 7 | "} {
+	for _, want := range []string{"\n| Redis 8.8 | ", "\n| redoubt, 1 etcd member | ", "\n| 7 | "} {
 		row, _, _ := strings.Cut(out.String()[strings.Index(out.String(), want)+1:], "\n")
 		if !strings.HasPrefix(row, want[1:]) || strings.Contains(row, "| 0 |") {
 			t.Errorf("no %q, or nothing measured, in\n%s", want, out.String())

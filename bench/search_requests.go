@@ -61,7 +61,7 @@ func planeVector(x, y float32) string {
 
 // addSideIndexes creates the indexes of vectors and of the JSON document, given the number of hashes.
 func (c *caller) addSideIndexes(n int) error {
-	const mostLines = 40_000 // within the limit on a document's indexed values
+	const mostLines = 40_000
 	for _, request := range [][]string{
 		{"JSON.SET", "json", "$", `{"log":[],"lines":[` + strings.Repeat(`"one line of five words",`, min(n/100, mostLines)) + `"end"]}`},
 		strings.Fields("FT.CREATE lines ON JSON PREFIX 1 json SCHEMA $.lines[*] AS lines TEXT"),

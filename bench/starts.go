@@ -15,15 +15,15 @@ import (
 	"github.com/redoubtdb/redoubt/node/keyspace"
 )
 
-// kilobytes are strings of 1000 bytes with their keys.
-var kilobytes = loadKind{fill: func(db *keyspace.DB, n int) {
+// fillKilobytes stores strings of 1000 bytes with their keys.
+func fillKilobytes(db *keyspace.DB, n int) {
 	const different = 1 << 20
 	text := fileWord(0, 0, different+1000)
 	for i := range n {
 		key := keyName(i)
 		db.SetString(key, text[i%different:][:1000-len(key)])
 	}
-}}
+}
 
 // runStarts measures what waits for the size of the data, and what does not. It takes memory for the data twice.
 func (b *bencher) runStarts(ctx context.Context, h *testenv.Program, c config, out io.Writer) error {
@@ -41,7 +41,7 @@ func (b *bencher) runStarts(ctx context.Context, h *testenv.Program, c config, o
 func (b *bencher) startsRow(ctx context.Context, h *testenv.Program, bin string, mb int, out io.Writer) error {
 	b.say("starts: making a snapshot of %d MB", mb)
 	file := filepath.Join(h.TempDir(), "dump.rdb")
-	if _, err := writeRDB(file, kilobytes, 1000*mb); err != nil {
+	if _, err := writeRDB(file, fillKilobytes, 1000*mb); err != nil {
 		return err
 	}
 	etcd, store := stores.StartEtcd(h, 1, stores.EtcdOptions{}), stores.StartVersityGW(h)

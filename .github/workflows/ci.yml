@@ -22,7 +22,7 @@ jobs:
     steps:
       - uses: actions/checkout@v5
         with:
-          fetch-depth: 0 # tests build earlier releases
+          fetch-depth: 0 # tests build the previous release
           persist-credentials: false
       - uses: ./.github/actions/setup
       - run: make ci

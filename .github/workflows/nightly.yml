@@ -13,7 +13,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        target: [test-all, soak N=20, faults DURATION=20m]
+        target: [test-all SHARD=1/3, test-all SHARD=2/3, test-all SHARD=3/3, soak N=20, faults DURATION=20m]
     runs-on: ubuntu-24.04
     container:
       image: buildpack-deps:bookworm # the tests use Debian 12's packages
@@ -22,7 +22,7 @@ jobs:
     steps:
       - uses: actions/checkout@v5
         with:
-          fetch-depth: 0 # tests build earlier releases
+          fetch-depth: 0 # tests build the previous release
           persist-credentials: false
       - uses: ./.github/actions/setup
       - run: make ${{ matrix.target }}

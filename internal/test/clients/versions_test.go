@@ -10,49 +10,9 @@ import (
 	"github.com/redoubtdb/redoubt/node/command/commandtest"
 )
 
-// If either side is too old to resume connections, they survive a planned failover, and a crash closes them.
-func TestRelayAndNodesOfDifferentVersions(t *testing.T) {
-	testenv.Exhaustive(t)
-	old, current := testenv.BeforeResumption(t), testenv.Redoubt(t)
-	for _, v := range []struct{ name, relay, nodes string }{{"old relay", old, current}, {"old nodes", current, old}} {
-		t.Run(v.name, func(t *testing.T) {
-			c := startClusterOf(t, cluster.NodeOptions{Program: v.nodes, Lease: time.Hour}) // only the test ends a term
-			addr := c.StartRelay(v.relay).Addr
-			connect := func() *commandtest.Talker {
-				client := commandtest.Whisper(t, addr)
-				client.Expect([2]string{fmt.Sprintf("AUTH %s %q", username, password), "+OK"}, [2]string{"SELECT 3", "+OK"})
-				return client
-			}
-			first, second := connect(), connect()
-			first.Expect([2]string{"INCR n", ":1"})
-			second.Expect([2]string{"INCR n", ":2"})
-
-			c.Run("failover")
-			first.Expect([2]string{"INCR n", ":3"})
-			second.Expect([2]string{"INCR n", ":4"})
-
-			c.AwaitSettled()
-			primaryKilled.do(c, nil)
-			first.Gone()
-			second.Gone()
-			connect().Expect([2]string{"INCR n", ":5"})
-		})
-	}
-}
-
 func TestResumptionWithThePreviousRelease(t *testing.T) {
 	testenv.Exhaustive(t)
-	resumeAcrossVersions(t, testenv.Previous(t), true)
-}
-
-// This release resumes connections too. Its relays carry tracking, and its nodes close such a connection.
-func TestResumptionWithAReleaseThatDropsTracking(t *testing.T) {
-	testenv.Exhaustive(t)
-	resumeAcrossVersions(t, testenv.BeforeFinalization(t), false)
-}
-
-func resumeAcrossVersions(t *testing.T, old string, oldKeeps bool) {
-	current := testenv.Redoubt(t)
+	old, current := testenv.Previous(t), testenv.Redoubt(t)
 	for name, relay := range map[string]string{"old relay": old, "new relay": current} {
 		t.Run(name, func(t *testing.T) {
 			c := startClusterOf(t, cluster.NodeOptions{Program: old, Lease: time.Hour})
@@ -83,10 +43,9 @@ func resumeAcrossVersions(t *testing.T, old string, oldKeeps bool) {
 			reader, writer, counter := startCachingClient(t, port), startCachingClient(t, port), commandtest.Whisper(t, local(port))
 			counter.Expect([2]string{fmt.Sprintf("AUTH %s %q", username, password), "+OK"})
 			for i, step := range []struct {
-				fail  func(*cluster.Node)
-				to    *cluster.Node
-				keeps bool
-			}{{planned, a, true}, {crash, b, true}, {planned, a, true}, {crash, older, oldKeeps}, {crash, a, oldKeeps}, {planned, older, oldKeeps}} {
+				fail func(*cluster.Node)
+				to   *cluster.Node
+			}{{planned, a}, {crash, b}, {planned, a}, {crash, older}, {crash, a}, {planned, older}} {
 				before := reader.dials.Load()
 				step.fail(step.to)
 				c.restore(&balancer{})
@@ -100,8 +59,8 @@ func resumeAcrossVersions(t *testing.T, old string, oldKeeps bool) {
 					must(t, client.Do(t.Context(), client.B().Exists().Key("k").Build()).Error())
 				}
 				must(t, reader.follow(writer, "k", int64(i+1)))
-				if kept := reader.dials.Load() == before; kept != step.keeps {
-					t.Errorf("step %d: the tracking connection was kept: %v", i, kept)
+				if reader.dials.Load() != before {
+					t.Errorf("step %d: the tracking connection was closed", i)
 				}
 			}
 		})

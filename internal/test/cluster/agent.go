@@ -16,8 +16,8 @@ import (
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 )
 
-// AgentPorts is the size of an agent's port range, with room for endpoints.
-const AgentPorts = 16
+// AgentPorts is the size of an agent's port range, with room for the endpoints of seven clusters.
+const AgentPorts = 40
 
 // AgentOptions describe an agent.
 type AgentOptions struct {

@@ -12,7 +12,7 @@ import (
 
 const (
 	devPorts        = 11 // the cluster endpoint, and five shards of two nodes
-	devManagedPorts = 18
+	devManagedPorts = 30
 )
 
 // Dev is a `redoubt dev`. Cleanup kills it, so one that has child processes needs a call of Shutdown first.

@@ -23,6 +23,9 @@ const machinePrefix = "prod"
 // machineDir names a server's directory. It is short because the directory contains sockets.
 const machineDir = "s"
 
+// machinePorts is the size of a machine's --ports, which is enough for the endpoints of four clusters.
+const machinePorts = 22
+
 // Machine is a `redoubt server`: a directory, a range of ports on 127.0.0.1 or a Host, and an installed program.
 type Machine struct {
 	*testenv.Process // nil before Start
@@ -40,7 +43,7 @@ type Machine struct {
 func NewMachine(t testenv.TB, name, program string) *Machine {
 	t.Helper()
 	root := t.TempDir()
-	m := &Machine{t: t, Name: name, program: filepath.Join(root, "redoubt"), Dir: home.Dir(filepath.Join(root, machineDir)), Port: testenv.FreePorts(t, 16)}
+	m := &Machine{t: t, Name: name, program: filepath.Join(root, "redoubt"), Dir: home.Dir(filepath.Join(root, machineDir)), Port: testenv.FreePorts(t, 7+machinePorts)}
 	m.env = []string{home.Env + "=" + string(m.Dir)}
 	m.Install(program)
 	return m
@@ -103,7 +106,7 @@ func (m *Machine) ServerArgs(flags []string) []string {
 	}
 	return append([]string{
 		"server", "--name", m.Name, "--address", "127.0.0.1", "--memory", "1GiB", "--etcd-port", strconv.Itoa(m.Port),
-		"--api-port", strconv.Itoa(m.Port + 3), "--metrics-listen", local(m.Port + 4), "--ports", portRange(m.Port+7, 9),
+		"--api-port", strconv.Itoa(m.Port + 3), "--metrics-listen", local(m.Port + 4), "--ports", portRange(m.Port+7, machinePorts),
 	}, flags...)
 }
 

@@ -413,13 +413,13 @@ func TestAgentStopsNodes(t *testing.T) {
 // to be so; one that does makes up for it.
 func TestAgentBacksOff(t *testing.T) {
 	engines := t.TempDir()
-	must(t, os.WriteFile(filepath.Join(engines, "v2-broken"), []byte("#!/bin/sh\necho no luck >&2\nexit 7\n"), 0o755))
+	must(t, os.WriteFile(filepath.Join(engines, "v2-broken"), []byte("#!/bin/sh\necho redoubt: no luck >&2\nexit 7\n"), 0o755))
 	must(t, os.Symlink(testenv.Redoubt(t), filepath.Join(engines, "v1")))
 	h := startHosts(t, 1, nil, "--engines", engines)
 	a := h.list[0]
 	h.assign(a, 1, func(x *fleet.Assignment) { x.Engine = "v2-broken" })
 	s := h.await(a, "backing off", func(s fleet.Status) bool { return s.State == fleet.BackingOff && s.Restarts >= 3 })
-	if s.LastExit == nil || s.LastExit.Code != 7 || !slices.Equal(s.LastExit.Log, []string{"no luck"}) || !strings.Contains(s.Message, "exit code 7: no luck") {
+	if s.LastExit == nil || s.LastExit.Code != 7 || !slices.Equal(s.LastExit.Log, []string{"redoubt: no luck"}) || !strings.Contains(s.Message, "exit code 7: no luck") {
 		t.Errorf("status %+v, exit %+v", s, s.LastExit)
 	}
 	if wait := s.RetryAt.Sub(s.LastExit.At); wait < 900*time.Millisecond {

@@ -205,7 +205,7 @@ func TestEncryptionBeginsAndKeysRotateUnderLoad(t *testing.T) {
 
 	c.Run("snapshot", "create", "--name", "s", keyFlag, new)
 	c.stockRedis("s")
-	c.Run("snapshot", "gc", "--log-retention", "0", "--keep-snapshots", "1")
+	c.Run("snapshot", "gc", "--log-retention", "0", "--keep-snapshots", "1", "--delete-named")
 	if found := filesWith(t, plain); slices.ContainsFunc(found, func(path string) bool { return strings.HasSuffix(path, ".seg") }) {
 		t.Errorf("old entries have outlived the next snapshot: %s", found)
 	}

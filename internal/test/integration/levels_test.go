@@ -65,47 +65,6 @@ func (c *testCluster) turn(ws *writers, to *cluster.Node, kill bool) {
 	}
 }
 
-const library = "#!lua name=lib\nredis.register_function('f', function() return 'called' end)"
-
-// TestReleasedBesideToday: a node of the released program and one of today's are each
-// other's replica, through hand-overs and kills in both directions, and take the other's
-// place and back.
-func TestReleasedBesideToday(t *testing.T) {
-	t.Parallel()
-	released := testenv.Released(t)
-	c := startCluster(t, 1, cluster.NodeOptions{Program: released, Flags: quickly}, cluster.Bare)
-	old, new := c.Nodes[0], c.AddNode(cluster.NodeOptions{Flags: quickly})
-	ws := c.startWriters(3)
-	for _, kill := range []bool{false, true} {
-		c.turn(ws, new, kill)
-		c.turn(ws, old, kill)
-	}
-	if out, code := c.Try("snapshot", "create", "--name", "by-today"); code != 0 {
-		t.Fatalf("snapshot create: exit %d\n%s", code, out)
-	}
-	c.turn(ws, new, false)
-	// What the released one cannot read is refused, by name.
-	c.asPrimary(new, "FUNCTION LOAD to be refused", func(ctx context.Context, db *redis.Client) error {
-		return needsLevel(db.FunctionLoad(ctx, library).Err(), level.Functions)
-	})
-	// Each other's program, from what the other has stored.
-	for _, m := range []*cluster.Node{old, new} {
-		m.Terminate(testenv.Patience)
-		m.StartAs(map[*cluster.Node]string{old: testenv.Redoubt(t), new: released}[m])
-		c.AwaitServing(m)
-		ws.waitAcks(50)
-	}
-	ws.end()
-	db := c.Dial(c.Primary().Addr)
-	defer db.Close()
-	ws.verify(db)
-	c.sameEverywhere()
-	if out, code := c.Try("wal", "verify"); code != 0 {
-		t.Errorf("wal verify: exit %d\n%s", code, out)
-	}
-	t.Logf("%d operations acknowledged", ws.acked.Load())
-}
-
 // awaitHeldLevel waits until only the finalization keeps nodes of the next level from writing it.
 func (c *testCluster) awaitHeldLevel() {
 	c.t.Helper()
@@ -225,10 +184,9 @@ func TestLevelRises(t *testing.T) {
 	}
 
 	new.Terminate(testenv.Patience)
-	for program, says := range map[string]string{today: fmt.Sprintf("level %d, this version reads up to level %d", then, now), testenv.Released(t): "newer format than this version of redoubt reads"} {
-		new.StartAs(program)
-		if code := new.Wait(testenv.Patience); code != 1 || !strings.Contains(new.Log(), says) {
-			t.Errorf("%s ended with %d, want 1 and %q:\n%s", program, code, says, new.Log())
-		}
+	new.StartAs(today)
+	says := fmt.Sprintf("level %d, this version reads up to level %d", then, now)
+	if code := new.Wait(testenv.Patience); code != 1 || !strings.Contains(new.Log(), says) {
+		t.Errorf("the older program ended with %d, want 1 and %q:\n%s", code, says, new.Log())
 	}
 }

@@ -12,13 +12,13 @@ import (
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 )
 
-// The primary is in another zone than etcd's leader. It stays while a node of the first release runs, and moves under
+// The primary is in another zone than etcd's leader. It stays while a node of another version runs, and moves under
 // load once that node is gone.
 func TestPrimaryFollowsEtcdLeader(t *testing.T) {
 	testenv.Exhaustive(t)
 	t.Parallel()
 	const latency = 5 * time.Millisecond // well above the noise of a busy machine
-	released := testenv.Released(t)
+	released := testenv.WithVersion(t, testenv.Previous(t), t.TempDir(), "v1.10.0")
 	// No spontaneous election may move etcd's leader.
 	etcd := stores.StartEtcd(t, 3, stores.EtcdOptions{ElectionTimeout: 2 * time.Second})
 	c := newCluster(t, etcd, stores.StartVersityGW(t), cluster.Bare)

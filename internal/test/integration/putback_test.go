@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/redoubtdb/redoubt/etcdfence"
+	"github.com/redoubtdb/redoubt/internal/base/broken"
 	"github.com/redoubtdb/redoubt/internal/test/cluster"
 	"github.com/redoubtdb/redoubt/internal/test/stores"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
@@ -71,8 +71,6 @@ func TestEtcdPutBack(t *testing.T) {
 	t.Parallel()
 	args := []string{"--lease-ttl", "1s", "--segment-age", "50ms"}
 	c := startCluster(t, 0, cluster.NodeOptions{}, cluster.Bare)
-	// A shard with a history is not finalized, so the first release below can load its snapshot.
-	must(t, c.Shard.Initialize(t.Context(), etcdfence.Sealed{EpochBase: 100}))
 	m := c.AddNode(cluster.NodeOptions{Flags: args})
 	c.Primary()
 	c.write(m, "before", 20)
@@ -111,7 +109,7 @@ func TestEtcdPutBack(t *testing.T) {
 	}
 	c.killAll()
 
-	// It is not, and a version that saw nothing wrong has gone on with the old one.
+	// It is not, and a node that saw nothing wrong has gone on with the old one.
 	c.killEtcd()
 	c.Etcd.PutBack(old)
 	c.restartEtcd()
@@ -122,10 +120,15 @@ func TestEtcdPutBack(t *testing.T) {
 		}
 		return err
 	})
-	released := testenv.Start(t, testenv.Command{Name: "released", Path: testenv.Released(t), Args: m.Command.Args, Env: c.S3.Env()})
+	trusting := testenv.Start(t, testenv.Command{
+		Name: "trusting",
+		Path: testenv.RedoubtWithTags(t, "broken"),
+		Args: m.Command.Args,
+		Env:  append(c.S3.Env(), "REDOUBT_BROKEN="+string(broken.OldLogTrusted)),
+	})
 	c.Primary()
 	c.write(m, "second", 30)
-	released.Kill()
+	trusting.Kill()
 	c.refuses(m, "redoubt recover --dry-run")
 	wantContains(t, "recover --dry-run", c.Run("recover", "--dry-run"), "Nothing was changed", "set aside")
 	out := c.Run("recover")
@@ -145,7 +148,7 @@ func TestEtcdPutBack(t *testing.T) {
 	c.waitSealed()
 	wantContains(t, "wal verify", c.Run("wal", "verify"), "The log is whole")
 	c.Run("snapshot", "create", "--name", "t")
-	c.Run("snapshot", "gc", "--log-retention", "0", "--keep-snapshots", "1")
+	c.Run("snapshot", "gc", "--log-retention", "0", "--keep-snapshots", "1", "--delete-named")
 	c.wantFailure(1, []string{"recover"}, "There is nothing to recover")
 }
 

@@ -12,8 +12,8 @@ import (
 
 func TestScansAlternateBetweenProcessesAndVersions(t *testing.T) {
 	t.Parallel()
-	const elements = 5000
-	c := startCluster(t, 1, cluster.NodeOptions{Program: testenv.Released(t), Flags: quickly}, cluster.Bare)
+	const elements, maxRepeated = 5000, 50
+	c := startCluster(t, 1, cluster.NodeOptions{Program: testenv.Previous(t), Flags: quickly}, cluster.Bare)
 	old := c.Nodes[0]
 	c.asPrimary(old, "the set to be filled", func(ctx context.Context, db *redis.Client) error {
 		members := make([]any, elements)
@@ -26,17 +26,14 @@ func TestScansAlternateBetweenProcessesAndVersions(t *testing.T) {
 	c.AwaitServing(first)
 	c.AwaitServing(second)
 	c.sameEverywhere()
-	for name, test := range map[string]struct {
-		nodes       [2]*cluster.Node
-		maxRepeated int
-	}{
-		"replicas":   {[2]*cluster.Node{first, second}, 50},
-		"old to new": {[2]*cluster.Node{old, first}, 600},
-		"new to old": {[2]*cluster.Node{first, old}, 1200},
+	for name, nodes := range map[string][2]*cluster.Node{
+		"replicas":   {first, second},
+		"old to new": {old, first},
+		"new to old": {first, old},
 	} {
 		cursor, returned, seen := uint64(0), 0, map[string]bool{}
 		for step := 0; step == 0 || cursor != 0 && step < 50; step++ {
-			db := c.Dial(test.nodes[step%2].Addr)
+			db := c.Dial(nodes[step%2].Addr)
 			db.ReadOnly(t.Context())
 			page, next, err := db.SScan(t.Context(), "s", cursor, "", 500).Result()
 			if db.Close(); err != nil {
@@ -47,7 +44,7 @@ func TestScansAlternateBetweenProcessesAndVersions(t *testing.T) {
 			}
 			cursor, returned = next, returned+len(page)
 		}
-		if cursor != 0 || len(seen) != elements || returned > elements+test.maxRepeated {
+		if cursor != 0 || len(seen) != elements || returned > elements+maxRepeated {
 			t.Errorf("%s: cursor %d after %d elements, %d of them distinct", name, cursor, returned, len(seen))
 		}
 	}

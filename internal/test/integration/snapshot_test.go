@@ -344,7 +344,7 @@ func TestSnapshotGC(t *testing.T) {
 		return entries
 	}
 	all := len(c.segments())
-	wantContains(t, "gc --dry-run", c.Run("snapshot", "gc", "--log-retention", "0", "--keep-snapshots", "1", "--dry-run"), "Nothing was deleted")
+	wantContains(t, "gc --dry-run", c.Run("snapshot", "gc", "--log-retention", "0", "--keep-snapshots", "1", "--delete-named", "--dry-run"), "Nothing was deleted")
 	if len(plans()) > 0 || len(c.segments()) < all {
 		t.Error("gc --dry-run changed something")
 	}
@@ -352,7 +352,7 @@ func TestSnapshotGC(t *testing.T) {
 		Stored string
 		Plan   snapshot.Plan
 	}
-	c.runJSON(&gc, "snapshot", "gc", "--log-retention", "0", "--keep-snapshots", "1")
+	c.runJSON(&gc, "snapshot", "gc", "--log-retention", "0", "--keep-snapshots", "1", "--delete-named")
 	ws.end()
 	if len(plans()) != 1 {
 		t.Fatalf("plans that are stored: %v", plans())
@@ -415,7 +415,7 @@ func TestCleanUpWhileStarting(t *testing.T) {
 			}
 		}
 		c.Run("snapshot", "create", "--name", fmt.Sprint("s", i))
-		c.Run("snapshot", "gc", "--log-retention", "0", "--keep-snapshots", "1")
+		c.Run("snapshot", "gc", "--log-retention", "0", "--keep-snapshots", "1", "--delete-named")
 		for _, m := range c.Nodes {
 			c.AwaitServing(m)
 		}

@@ -186,7 +186,7 @@ func TestLargeEntries(t *testing.T) {
 	// From segments, which hold the entries themselves.
 	c.waitSealed()
 	c.Run("snapshot", "create", "--name", "s")
-	wantContains(t, "gc", c.Run("snapshot", "gc", "--log-retention", "0", "--keep-snapshots", "1", "--grace", "1ms"), spills[0].Key, spills[1].Key)
+	wantContains(t, "gc", c.Run("snapshot", "gc", "--log-retention", "0", "--keep-snapshots", "1", "--delete-named", "--grace", "1ms"), spills[0].Key, spills[1].Key)
 	if left, err := c.objects().ListSpills(ctx); err != nil || len(left) > 0 {
 		t.Errorf("left after gc: %+v, %v", left, err)
 	}

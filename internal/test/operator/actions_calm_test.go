@@ -17,7 +17,7 @@ const calmCheck check = "no role moves unless another machine is better"
 
 func TestNothingMoves(t *testing.T) {
 	testenv.Exhaustive(t)
-	if isolate(t, testenv.Redoubt) {
+	if isolate(t) {
 		runCampaign(t, "slow-disks,lose-bucket,overload,long-script") // TestOutages has maxclients and full-memory
 	}
 }
@@ -26,9 +26,7 @@ func TestNothingMoves(t *testing.T) {
 func calm(run func(*world)) action {
 	return action{run: func(w *world) {
 		began := time.Now()
-		if run(w); !w.hasConditions {
-			return
-		}
+		run(w)
 		w.awaitHealth()
 		found := w.automaticActions(began)
 		for _, m := range w.east.machines {

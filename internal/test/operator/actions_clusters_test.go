@@ -41,7 +41,7 @@ func cleanUp(w *world) {
 	m, name := w.anyMachine(), w.newName("direct")
 	w.do(m, "snapshot create --cluster shop --name %s", name)
 	w.do(m, "snapshot copy %s --cluster shop %s", name, w.west.storeFlags("to", name))
-	w.do(m, "snapshot gc --cluster shop --keep-snapshots 1 --log-retention 0")
+	w.do(m, "snapshot gc --cluster shop --keep-snapshots 1 --log-retention 0 --delete-named")
 	for _, name := range append(w.availableBackups(), name) {
 		w.try(m, "snapshot rm %s --cluster shop", name)
 	}

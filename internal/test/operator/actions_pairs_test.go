@@ -21,7 +21,7 @@ const pairsCheck check = "after a second fault, writes resume, or health says wh
 
 func TestSecondFaults(t *testing.T) {
 	testenv.Exhaustive(t)
-	if isolate(t, testenv.Redoubt) {
+	if isolate(t) {
 		runCampaign(t, "unfit-replica,down-and-filter,down-and-bucket,sluggish-follower,fault-pair")
 	}
 }

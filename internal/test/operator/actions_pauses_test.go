@@ -11,7 +11,7 @@ import (
 
 func TestPausesOfEtcdWithoutS3(t *testing.T) {
 	testenv.Exhaustive(t)
-	if isolate(t, testenv.Redoubt) {
+	if isolate(t) {
 		runCampaign(t, "etcd-pauses")
 	}
 }

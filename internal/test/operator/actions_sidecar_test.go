@@ -28,7 +28,7 @@ const (
 
 func TestSidecarOnAFaultyNetwork(t *testing.T) {
 	testenv.Exhaustive(t)
-	if isolate(t, testenv.Redoubt) {
+	if isolate(t) {
 		runCampaign(t, "cut-sidecar,silent-dns")
 	}
 }

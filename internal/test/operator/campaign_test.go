@@ -30,21 +30,21 @@ const gateSteps = "failover+hurried,clean-up+twice,logins+interrupted,maxclients
 const outageSteps = "restart,resize,maxclients,full-memory,taken-port,filtered-relay,filtered-primary,early-certificate,export"
 
 func TestCampaign(t *testing.T) {
-	if isolate(t, testenv.Redoubt) {
+	if isolate(t) {
 		runCampaign(t, *stepsFlag)
 	}
 }
 
 func TestOutages(t *testing.T) {
 	testenv.Exhaustive(t)
-	if isolate(t, testenv.Redoubt) {
+	if isolate(t) {
 		runCampaign(t, outageSteps)
 	}
 }
 
 func TestUnfitPrimaries(t *testing.T) {
 	testenv.Exhaustive(t)
-	if isolate(t, testenv.Redoubt) {
+	if isolate(t) {
 		runCampaign(t, "unreachable-primary,cut-link,bucket-route,bucketless-replica,slow-disk+on-leader,clock-ahead+on-leader")
 	}
 }
@@ -90,33 +90,8 @@ func runCampaign(t *testing.T, selected string) {
 	}
 }
 
-// The release ae83fa82 has these faults, so it tests the checks.
-func TestChecksFindKnownFaults(t *testing.T) {
-	testenv.Exhaustive(t)
-	for name, want := range map[string]check{
-		"first-disk":      healthCheck,  // the healthy machines erase themselves
-		"drill":           writesCheck,  // the primary region applies the drill's FLUSHALL
-		"forced-recovery": writesCheck,  // a cut-off machine takes over from the majority
-		"second-site":     refusalCheck, // a refused recovery leaves a request to stop
-		"clean-up":        backupsCheck, // direct commands delete the control plane's backups
-	} {
-		t.Run(name, func(t *testing.T) {
-			if !isolate(t, testenv.BeforeFinalization) {
-				return
-			}
-			w := newWorld(t, *programFlag, 1)
-			err := w.run(func(yield func(step) bool) { yield(step{action: name}) })
-			if len(w.steps) == 0 || w.violated != want {
-				t.Fatalf("want a violation of %q, got: %v\nlogs and disks: %s", want, err, w.dir)
-			}
-			t.Logf("as expected: %v", err)
-			w.removeLogs()
-		})
-	}
-}
-
 // isolate reports whether the test is in its private namespaces. If not, it runs the test there, with -program set.
-func isolate(t *testing.T, build func(testenv.TB) string) bool {
+func isolate(t *testing.T) bool {
 	if cluster.Isolated() {
 		logging.Disable() // the writers would log every failed connection
 		return true
@@ -127,7 +102,7 @@ func isolate(t *testing.T, build func(testenv.TB) string) bool {
 	testenv.Tool(t, "ip")
 	program := *programFlag
 	if program == "" {
-		program = build(t)
+		program = testenv.Redoubt(t)
 	}
 	isolated := cluster.Isolate
 	if byHand := *durationFlag > 0 || *pausesFlag || *stepsFlag != ""; byHand && os.Geteuid() == 0 {

@@ -17,9 +17,6 @@ const applicationCheck check = "health agrees with the application"
 
 // deployApplication starts a region's application with what `cluster connection` prints, and shop's login.
 func (w *world) deployApplication(r *region) {
-	if !w.hasConditions {
-		return
-	}
 	file := w.file("")
 	endpoint := w.find(`rediss://(\S+)`, w.plainly(r.reachable(), "cluster connection shop --ca-file %s", file))
 	ca, err := os.ReadFile(file)

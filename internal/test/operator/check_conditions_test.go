@@ -5,7 +5,6 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"os/exec"
 	"regexp"
 	"slices"
 	"strings"
@@ -28,13 +27,6 @@ const (
 	maxMisses = 5
 )
 
-// reportsConditions is false for an earlier release.
-func (w *world) reportsConditions() bool {
-	help, err := exec.Command(w.program, "status", "--help").Output()
-	w.must(err)
-	return strings.Contains(string(help), "condition")
-}
-
 // health runs `redoubt status` on a machine.
 func (w *world) health(m *machine) (h wire.Health, err error) {
 	out, _ := cluster.Run(w, m.Command("status", "--json"))
@@ -55,9 +47,6 @@ func overlooks(h wire.Health, fault time.Time) bool {
 // awaitConditions is called right after a fault. It waits until `redoubt status` on m has shown a condition that
 // matches each pattern, such as "MachineDown east1", and returns them.
 func (w *world) awaitConditions(m *machine, patterns ...string) (found []wire.Condition) {
-	if !w.hasConditions {
-		return nil
-	}
 	began, misses := time.Now(), 0
 	w.await(conditionsCheck, fmt.Sprintf("%s shows %q", m.Name, patterns), func(context.Context) error {
 		h, err := w.health(m)
@@ -109,9 +98,6 @@ func (w *world) followConditions(m *machine, conditions []wire.Condition) {
 
 // checkConditionsClear waits until `redoubt status` reports nothing.
 func (w *world) checkConditionsClear() {
-	if !w.hasConditions {
-		return
-	}
 	for _, r := range []*region{w.east, w.west} {
 		w.await(conditionsCheck, "status has no conditions in "+r.name, func(context.Context) error {
 			return r.allClear(w.health(r.reachable()))
@@ -121,9 +107,6 @@ func (w *world) checkConditionsClear() {
 
 // checkPublishedHealth requires the same of the API, which is some seconds behind.
 func (w *world) checkPublishedHealth() {
-	if !w.hasConditions {
-		return
-	}
 	for _, r := range []*region{w.east, w.west} {
 		w.await(conditionsCheck, "the API has no conditions in "+r.name, func(ctx context.Context) error {
 			return r.withAPI(func(api *apiclient.Client) error { return r.allClear(api.Conditions(ctx)) })

@@ -3,7 +3,6 @@ package operator
 import (
 	"context"
 	"fmt"
-	"os/exec"
 	"strings"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
@@ -15,20 +14,8 @@ import (
 
 const memoryCheck check = "verification of memory completes, and raises no alarm"
 
-// verifySettings make the nodes verify their memory continuously. An earlier release has none.
-func (w *world) verifySettings() []string {
-	help, err := exec.Command(w.program, "node", "--help").Output()
-	if w.must(err); !strings.Contains(string(help), "--verify-interval") {
-		return nil
-	}
-	return []string{"verify-interval=3s"}
-}
-
 // checkMemory requires a completed background verification of shop in both regions, and no alarm in any cluster.
 func (w *world) checkMemory() {
-	if w.verifySettings() == nil {
-		return
-	}
 	for _, r := range []*region{w.east, w.west} {
 		w.await(memoryCheck, "shop is verified in "+r.name, func(ctx context.Context) error {
 			records, err := r.verifications(ctx)
@@ -50,10 +37,8 @@ func (w *world) checkMemory() {
 
 // verifyNow runs the command as an operator would, on a busy cluster and on its standby.
 func (w *world) verifyNow() {
-	if w.verifySettings() != nil {
-		w.plainly(w.east.reachable(), "verify --only memory --cluster shop")
-		w.plainly(w.west.reachable(), "verify --only memory --cluster shop")
-	}
+	w.plainly(w.east.reachable(), "verify --only memory --cluster shop")
+	w.plainly(w.west.reachable(), "verify --only memory --cluster shop")
 }
 
 // verifications returns the records in the region's etcd, by the prefix of their shards.

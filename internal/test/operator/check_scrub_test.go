@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"io/fs"
-	"os/exec"
 	"slices"
 	"strings"
 	"time"
@@ -14,15 +13,6 @@ import (
 	"github.com/redoubtdb/redoubt/internal/history/scrub"
 	"github.com/redoubtdb/redoubt/internal/test/cluster"
 )
-
-// scrubSettings make nodes and mirrors scrub continuously, if the program can.
-func (w *world) scrubSettings() []string {
-	help, err := exec.Command(w.program, "node", "--help").Output()
-	if w.must(err); !strings.Contains(string(help), "--scrub-interval") {
-		return nil
-	}
-	return []string{"scrub-interval=2s"}
-}
 
 // checkScrubs fails if a scrub has ever recorded damage in a bucket, because no action causes any.
 func (w *world) checkScrubs() {
@@ -42,9 +32,6 @@ func (w *world) checkScrubs() {
 
 // awaitScrub makes sure that checkScrubs has something to check: a scrub of shop must end after the call.
 func (w *world) awaitScrub() {
-	if w.scrubSettings() == nil {
-		return
-	}
 	began := time.Now()
 	w.await(healthCheck, "shop is scrubbed", func(context.Context) error {
 		var status struct {

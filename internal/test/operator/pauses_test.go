@@ -27,7 +27,7 @@ func TestLongestPauses(t *testing.T) {
 	if !*pausesFlag {
 		t.Skip("run make failover")
 	}
-	if !isolate(t, testenv.Redoubt) {
+	if !isolate(t) {
 		return
 	}
 	var all []step

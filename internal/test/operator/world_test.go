@@ -48,9 +48,8 @@ type world struct {
 	dir     string
 	journal *log.Logger // every command with its output, and where each machine logs
 
-	hasConditions bool // see reportsConditions
-	brief         bool // an outage is repaired as soon as health shows it
-	eastOnly      bool // a benchmark needs the CPU time of the standby, the scrubs and the verification
+	brief    bool // an outage is repaired as soon as health shows it
+	eastOnly bool // a benchmark needs the CPU time of the standby, the scrubs and the verification
 
 	network    *cluster.Network
 	east, west *region
@@ -133,11 +132,10 @@ func (w *world) setUp() {
 	w.journal = log.New(journal, "", log.Ltime|log.Lmicroseconds|log.LUTC)
 	w.t.Logf("journal: %s", journal.Name())
 
-	w.hasConditions = w.reportsConditions()
 	w.network = cluster.NewNetwork(w)
 	w.east, w.west = w.newRegions()
 	if !w.eastOnly {
-		settings := append(w.scrubSettings(), w.verifySettings()...)
+		settings := []string{"scrub-interval=2s", "verify-interval=3s"} // so that both run continuously
 		w.east.flags, w.west.flags = cluster.MirrorArgsOn(w, w.west.bucket, settings...), cluster.MirrorArgsOn(w, w.east.bucket, settings...)
 	}
 	founder := w.found(w.east)

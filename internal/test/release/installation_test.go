@@ -81,9 +81,7 @@ func (in *installation) publish(t *testing.T, version, parts string) {
 
 // publishPrevious is publish with the program of the previous release.
 func (in *installation) publishPrevious(t *testing.T, version string) {
-	const module = "mod\tgithub.com/redoubtdb/redoubt\t" // as in testenv.RedoubtOfVersion
-	program := filepath.Join(t.TempDir(), "redoubt")
-	check(t, os.WriteFile(program, []byte(strings.ReplaceAll(read(t, testenv.Previous(t)), module+"(devel)", module+"v"+version)), 0o755))
+	program := testenv.WithVersion(t, testenv.Previous(t), t.TempDir(), "v"+version)
 	contains(t, run(t, program, "version"), "v"+version)
 	packProgram(t, release{filepath.Join(in.home, version), version}, "deb", program)
 	in.offer(t, version)

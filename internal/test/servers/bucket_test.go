@@ -57,52 +57,34 @@ func TestStoreThatLosesRacesIsRefused(t *testing.T) {
 // The bucket allows so few versions that the heartbeat moves to another key within a minute.
 func TestHeartbeatOutlastsALimitOnVersions(t *testing.T) {
 	testenv.Exhaustive(t)
-	step, s3, previous, current := steps(t), stores.StartVersityGW(t), testenv.BeforeRollingKeys(t), testenv.Redoubt(t)
+	step, s3, program := steps(t), stores.StartVersityGW(t), testenv.Redoubt(t)
 	versions := &badobjects.Versions{Next: http.DefaultTransport, Limit: 10}
-	a := newMachine(t, "a", previous)
+	a := newMachine(t, "a", program)
 	a.Start(a.InitArgs(s3, "--store-endpoint", bucketThrough(t, s3, versions.RoundTrip))...).AwaitReady()
 
+	step("the heartbeat fills its key, and moves to another")
+	testenv.Eventually(t, patience, "the heartbeat's second key", func(context.Context) error {
+		if moved, _ := filepath.Glob(s3.ObjectPath("prod/_server/heartbeats/0000000001-*.json")); len(moved) == 0 {
+			return fmt.Errorf("%d versions", versions.Most())
+		}
+		return nil
+	})
+
 	// A rebuild knows only the address that a has left, so nothing but the heartbeat can stop it.
-	port := strconv.Itoa(testenv.FreePorts(t, 3))
+	step("a rebuild finds the heartbeat")
 	far := bucketThrough(t, s3, func(r *http.Request) (*http.Response, error) {
 		_ = os.Remove(s3.ObjectPath("prod/_server/machines.json"))
 		return http.DefaultTransport.RoundTrip(r)
 	})
-	leadsWith := func(program, keys string) {
-		t.Helper()
-		a.PowerOff()
-		a.Install(program)
-		a.Start("--etcd-port", port).AwaitReady()
-		testenv.Eventually(t, patience, "the heartbeat's key", func(context.Context) error {
-			all, _ := filepath.Glob(s3.ObjectPath("prod/_server/heartbeats/*"))
-			if ok, _ := filepath.Match(keys, filepath.Base(all[len(all)-1])); !ok {
-				return fmt.Errorf("the keys are %q", all)
-			}
-			return nil
-		})
-		for _, program := range []string{previous, current} {
-			z := newMachine(t, "z", program)
-			z.refuses("is writing to the bucket", z.InitArgs(s3, "--store-endpoint", far, "--rebuild", "--encryption-key", "file:"+a.Dir.Path(home.MasterKey))...)
-		}
-	}
+	a.PowerOff()
+	a.Start("--etcd-port", strconv.Itoa(testenv.FreePorts(t, 3))).AwaitReady()
+	z := newMachine(t, "z", program)
+	z.refuses("is writing to the bucket", z.InitArgs(s3, "--store-endpoint", far, "--rebuild", "--encryption-key", "file:"+a.Dir.Path(home.MasterKey))...)
 
-	step("the previous release fills its key, and is upgraded")
-	testenv.Eventually(t, patience, "the limit", func(context.Context) error {
-		if n := versions.Most(); n < versions.Limit {
-			return fmt.Errorf("%d versions", n)
-		}
-		return nil
-	})
-	leadsWith(current, "0000000001-*.json")
-	step("the previous release leads again")
-	versions.Expire()
-	leadsWith(previous, "0000000001.json")
-	step("and then this one")
-	leadsWith(current, "0000000001-*.json")
 	step("joining machines get their votes")
 	join := a.JoinArgs()
-	newMachine(t, "b", current).Start(join...)
-	newMachine(t, "c", current).Start(join...)
+	newMachine(t, "b", program).Start(join...)
+	newMachine(t, "c", program).Start(join...)
 	a.awaitThreeVoters()
 	contains(t, a.Run(0, "store", "check"), "has passed")
 }

@@ -10,14 +10,14 @@ import (
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 )
 
-// awaitDoctor waits until `redoubt doctor` without flags finds no problem and leaves nothing unchecked. Warnings
-// depend on the disk that the test runs on.
+// awaitDoctor waits until `redoubt doctor` without flags finds no problem and leaves only the key's copy unchecked.
+// Warnings depend on the disk that the test runs on.
 func (m *machine) awaitDoctor(lines ...string) {
 	m.t.Helper()
 	var out string
 	testenv.Eventually(m.t, patience, "a complete examination", func(context.Context) error {
 		out, _ = cluster.Run(m.t, m.Command("doctor"))
-		for _, line := range append(lines, `Installation: 0 problems, \d+ warnings?, 0 unchecked`) {
+		for _, line := range append(lines, "unchecked store whether the master key", `Installation: 0 problems, \d+ warnings?, 1 unchecked`) {
 			if !regexp.MustCompile("(?m)^" + strings.ReplaceAll(line, " ", " +")).MatchString(out) {
 				return fmt.Errorf("no line %q in:\n%s", line, out)
 			}

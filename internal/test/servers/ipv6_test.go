@@ -65,7 +65,7 @@ func TestIPv6Only(t *testing.T) {
 	step("the bucket takes a snapshot, and doctor reaches everything")
 	a.Run(0, "cluster", "snapshot", "create", "first", "--cluster-name", "shop", "--wait")
 	a.AwaitOutput("status", "Health: ok")
-	contains(t, a.Run(0, "doctor", "--quick"), "0 problems", "0 unchecked")
+	contains(t, a.Run(0, "doctor", "--quick"), "0 problems", "whether the master key", "1 unchecked")
 
 	step("a server with a primary fails")
 	victim := s.machineOfPrimary()

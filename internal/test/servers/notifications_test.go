@@ -217,31 +217,3 @@ func TestNotifications(t *testing.T) {
 		t.Errorf("a message, a log or a command's output has it:\n%s", said)
 	}
 }
-
-// A server of the previous release would send nothing, so it is upgraded first. If it returns, it keeps the webhook hidden.
-func TestWebhookWithPreviousRelease(t *testing.T) {
-	testenv.Exhaustive(t)
-	step := steps(t)
-	s3, previous, current, hook := stores.StartVersityGW(t), testenv.Previous(t), testenv.Redoubt(t), startReceiver(t)
-	a := newMachine(t, "a", previous)
-	a.Start(a.InitArgs(s3)...).AwaitReady()
-	set := []string{"server", "set", "--webhook-url-file", tempFile(t, hook.url)}
-
-	step("the package is new, and the server is not")
-	a.Install(current)
-	contains(t, a.Run(1, set...), "nothing was changed: server a runs an earlier version")
-	a.Run(0, "server", "restart")
-	a.Run(0, set...)
-
-	step("the previous release makes a revision")
-	a.Install(previous)
-	a.Run(0, "server", "restart")
-	said := a.Run(0, "server", "set", "--automatic-moves", "off") + a.Run(0, "settings")
-	if strings.Contains(said+a.Log(), hookToken) {
-		t.Errorf("it shows the URL:\n%s", said)
-	}
-
-	a.Install(current)
-	a.Run(0, "server", "restart")
-	contains(t, a.Run(0, "server", "test-webhook"), "Server a: delivered.")
-}

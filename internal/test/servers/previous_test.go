@@ -28,25 +28,22 @@ import (
 // control planes, agents and nodes run different versions. After a snapshot and a cold start, one command takes the
 // cluster back, which stops the rollout.
 func TestRollingUpgradeFromPrevious(t *testing.T) {
-	upgradeAndRollBack(t, release{program: testenv.Previous(t), level: 15, defaults: spec.DefaultsV2})
+	upgradeAndRollBack(t, testenv.Redoubt(t), level.Newest)
 }
 
-// The cluster keeps an older release's level and defaults, so it can return to that release too.
+// After an upgrade to a version with a higher level, the cluster keeps its level, so it can return too.
 func TestRollingUpgradeHoldsTheLevel(t *testing.T) {
 	testenv.Exhaustive(t)
-	upgradeAndRollBack(t, release{program: testenv.BeforeFinalization(t), level: level.Automatic})
+	upgradeAndRollBack(t, testenv.RedoubtWithTags(t, "nextlevel"), level.Newest+1)
 }
 
-// A release is an earlier program, with the format level and the version of the defaults that its clusters get.
-type release struct {
-	program         string
-	level, defaults int
-}
+// previousLevel is the format level of the previous release.
+const previousLevel = 15
 
-func upgradeAndRollBack(t *testing.T, from release) {
+func upgradeAndRollBack(t *testing.T, build string, newestLevel int) {
 	step := steps(t)
 	const version = "v1.10.0" // both builds are "devel", and only a new version upgrades a cluster
-	s3, previous, current := stores.StartVersityGW(t), from.program, testenv.RedoubtOfVersion(t, t.TempDir(), version)
+	s3, previous, current := stores.StartVersityGW(t), testenv.Previous(t), testenv.WithVersion(t, build, t.TempDir(), version)
 	agentConfig, nodeConfig := filepath.Join(t.TempDir(), "agent.yaml"), filepath.Join(t.TempDir(), "node.yaml")
 	must(t, errors.Join(
 		os.WriteFile(agentConfig, fmt.Appendln(nil, "node-config:", nodeConfig), 0o600),
@@ -60,15 +57,12 @@ func upgradeAndRollBack(t *testing.T, from release) {
 	voters := []string{"a voter ready", "b voter ready", "c voter ready"}
 	a.AwaitServers("Redundant", voters...)
 	w := startWriter(a, a.createShop())
-	w.level = from.level
 	old := a.shop().EngineVersion
 
 	step("a server lacks the new package")
 	a.Install(current)
 	b.Install(current)
-	if from.level > level.Automatic { // an older server cannot be asked
-		contains(t, a.Run(1, "server", "upgrade"), "nothing was restarted: server c has an earlier release installed")
-	}
+	contains(t, a.Run(1, "server", "upgrade"), "nothing was restarted: server c has "+old+" installed")
 	c.Install(current)
 	contains(t, a.Run(0, "server", "upgrade", "--dry-run"), "Servers restart into "+version, "nothing was changed")
 	if listed := a.Run(0, "server", "ls"); strings.Contains(listed, version) {
@@ -98,19 +92,13 @@ func upgradeAndRollBack(t *testing.T, from release) {
 	step("without its pin, the cluster follows, and keeps its level")
 	a.Run(0, "cluster", "update", "shop", "--upgrade-policy", "automatic")
 	w.awaitNodes(a, version, current)
-	a.hasDefaults(from.defaults)
-	if from.defaults < spec.DefaultsV2 {
-		a.AwaitOutput("doctor", "cluster update shop --defaults-version 2", "--encrypt-snapshots")
-	}
+	a.hasDefaults(spec.DefaultsV2)
 	shown := []string{"possible, to " + old}
-	if from.level < level.Newest {
-		held := fmt.Sprintf("level %d waits for `redoubt upgrade finalize`, or until", level.Newest)
+	if previousLevel < newestLevel {
+		held := fmt.Sprintf("level %d waits for `redoubt upgrade finalize`, or until", newestLevel)
 		a.AwaitOutput("status --cluster shop", held)
 		contains(t, a.Run(0, "upgrade", "finalize", "--cluster", "shop", "--after", "30d"), held)
 		shown = append(shown, held)
-	}
-	if from.level == level.Automatic { // its nodes read only one master key
-		contains(t, a.Run(1, "server", "rotate", "master-key", "--out", filepath.Join(t.TempDir(), "key")), "redoubt upgrade finalize")
 	}
 
 	step("a snapshot, and a cold start with any settings that the previous release lacks")
@@ -171,10 +159,9 @@ func newSettings(t *testing.T, program string) (lines string) {
 
 // writer adds consecutive numbers to a set, each once. After an error it tries the next node.
 type writer struct {
-	t     *testing.T
-	app   *application
-	stop  func()
-	level int // at which nodesRun expects the nodes
+	t    *testing.T
+	app  *application
+	stop func()
 
 	mu      sync.Mutex
 	nodes   []spec.NodeStatus
@@ -279,8 +266,8 @@ func (w *writer) nodesRun(status spec.ClusterStatus, version, program string) er
 		if got, err := os.ReadFile(path); err != nil || !bytes.Equal(got, want) {
 			return fmt.Errorf("node %s runs %s, which is not a copy of %s (%v)", n.Name, path, program, err)
 		}
-		if info.Item("Server", "redoubt_version") != version || info.Item("Redoubt", "level") != fmt.Sprint(w.level) {
-			return fmt.Errorf("node %s is not version %s at level %d: %v", n.Name, version, w.level, info.Val())
+		if info.Item("Server", "redoubt_version") != version || info.Item("Redoubt", "level") != fmt.Sprint(previousLevel) {
+			return fmt.Errorf("node %s is not version %s at level %d: %v", n.Name, version, previousLevel, info.Val())
 		}
 	}
 	return nil

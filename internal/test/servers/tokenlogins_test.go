@@ -195,9 +195,10 @@ func TestLoginsWithTokens(t *testing.T) {
 	}
 	a, west := s.machines[0], &machine{s.network.NewMachine("west", program), t}
 	s.pointNameAt(a)
-	a.Start(a.InitArgs(s.s3, append(cluster.MirrorArgs(t, westS3), "--endpoint-address", sharedName)...)...).AwaitReady()
+	mirror := cluster.MirrorArgs(t, westS3) // for each machine, because any may lead the control plane
+	a.Start(a.InitArgs(s.s3, append(mirror, "--endpoint-address", sharedName)...)...).AwaitReady()
 	for _, m := range s.machines[1:] {
-		m.Start(a.JoinArgs()...)
+		m.Start(append(a.JoinArgs(), mirror...)...)
 	}
 	west.Start(west.InitArgs(westS3, append(cluster.MirrorArgs(t, s.s3), "--endpoint-address", sharedName, "--encryption-key", "file:"+a.Dir.Path(home.MasterKey))...)...)
 	a.AwaitServers("Redundant")
@@ -281,7 +282,7 @@ func TestLoginsWithTokens(t *testing.T) {
 	step("a switchover, after which the second region fetches a new key")
 	issuer.Away.Store(false)
 	feed.renew()
-	primary.Start().AwaitReady()
+	primary.Start(mirror...).AwaitReady()
 	a.AwaitOutput("cluster ls", "shop +available")
 	west.says(0, "switchover --cluster shop --allow-client-changes", "primary")
 	issuer.RotateTo("third")

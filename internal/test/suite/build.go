@@ -58,7 +58,7 @@ func programJobs(t tier) []job {
 		steps = append(steps, buildJob("build "+b.Path(), b.Race, b.Args()...))
 	}
 	if !t.basic() {
-		steps = append(steps, buildJob("build earlier releases", false, "run", "./internal/test/testenv/releases"))
+		steps = append(steps, buildJob("build the previous release", false, "run", "./internal/test/testenv/releases"))
 	}
 	return steps
 }

@@ -7,13 +7,13 @@ var features = []feature{
 		name: "the log and failover",
 		sources: `wal/ etcdfence/ s3segments/ node/*.go node/internal/engine/ node/internal/replica/ node/internal/coord/kept/
 			internal/base/ internal/etcd/ internal/history/clusterlog/`,
-		tests: `test/(faults|sim|s3usage)/|failover|crash|EtcdLeader|PausesOfEtcd|putback|owner`,
+		tests: `test/(faults|sim|s3usage)/|failover|crash|EtcdLeader|PausesOfEtcd|putback|owner|servers/waits_`,
 	},
 	{
 		name: "connections and relays",
 		sources: `node/internal/server/ node/internal/flow/ node/internal/forward/ node/internal/netio/ node/internal/pubsub/ node/internal/auth/ node/acl/
 			node/resp/ node/endpoint/ control/relay/ internal/storage/replyset/ internal/base/floating/`,
-		tests: `test/clients/|relay|connections|login|endpoint|FloatingIP`,
+		tests: `test/clients/|relay|connections|login|endpoint|FloatingIP|servers/waits_`,
 	},
 	{
 		name: "commands and data types",

@@ -1,7 +1,7 @@
 // Command suite runs the tests of `make quick`, `make test`, `make ci` and `make test-all`. scripts/test installs
 // the tools and starts it:
 //
-//	suite quick|core|ci|all [-after-core] [-resume] [packages]
+//	suite quick|core|ci|all [-after-core] [-resume] [-shard K/N] [packages]
 //	suite changed -base COMMIT [-n] [packages]
 //	suite stress [-base COMMIT | -run REGEXP] [-rounds N] [-load THREADS] [-n] [packages]
 //	suite thresholds [-n] [packages]
@@ -16,6 +16,8 @@
 // With -resume, the result of each job is saved in bin/results as it ends, under a checksum of the work tree. A later
 // run on the same tree takes over these results, including the failures, and runs only the other jobs. An interrupted
 // job with whole clusters continues with the top-level tests that had not ended.
+//
+// With -shard, only one of N parts runs. The parts together run each test and each check once.
 //
 // The tier changed runs the long tests of the features that a change touches, as listed in features.go. The tier
 // stress repeats the tests whose code a change adds or edits, next to a CPU load. The tier thresholds runs the tests
@@ -61,6 +63,7 @@ func run(args []string) (err error) {
 		flags.BoolVar(&s.dryRun, "n", false, "list the tests without running them")
 	} else {
 		flags.BoolVar(&s.resume, "resume", false, "save the result of each job, and run none that has one for this tree")
+		flags.Var(&s.shard, "shard", "run only part `K/N` of the tests and checks")
 	}
 	if s.tier == stress {
 		flags.Func("run", "stress the tests whose names match this `regexp`, instead of those of the change", func(pattern string) (err error) {

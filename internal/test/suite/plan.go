@@ -16,6 +16,11 @@ var requiredSections = []struct{ page, heading string }{
 	{"docs/internals/testing.md", "Continuous integration"},
 }
 
+// serverTestsWithLargeValues spend their time on copying, which the race detector tracks byte by byte.
+const serverTestsWithLargeValues = "TestWholePipelineBeforeTheFirstReply|TestCost.*|TestWorkersWaitAndLoseNoJob|TestEvictionOfWhoHoldsMost|" +
+	"Test(Relayed)?MessageCountsOnce|TestAcceptedValuesCanBeRead|TestIdleClientsGiveBack|TestStoredValuesAreLoggedByReference|" +
+	"TestLargeRepliesDisplaceOnlyTheOldestLargeOnes|Test(Stored|Replayed)RepliesAreFreed|TestValuesOfAnySizePassARelayIntact"
+
 // plan has the exceptions to the default, which is to run a package's tests with the race detector.
 // Each queue starts its jobs in this order, so the slowest come first.
 var plan = []rule{
@@ -52,7 +57,8 @@ var plan = []rule{
 	{pkg: "internal/data/search/vector", tests: "TestCompactionKeepsChangesAndViews|TestMemoryComesBackAfterDeletions|TestRecallSurvivesReplacement", raceLater: true},
 	{pkg: "internal/region/mirror", raceLater: true},
 	{pkg: "snapshot", tests: "TestRandomMoments", raceLater: true},
-	{pkg: "node/internal/server", tests: "TestWholePipelineBeforeTheFirstReply", raceLater: true},
+	{pkg: "node", tests: "TestRelayedSubscribersMissNothingOfAnyShard", raceLater: true},
+	{pkg: "node/internal/server", tests: serverTestsWithLargeValues, raceLater: true},
 
 	// The slowest of the default.
 	{pkg: "node"},

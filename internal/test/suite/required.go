@@ -14,6 +14,9 @@ type requirement struct {
 	test string
 }
 
+// isIn reports whether the requirement names this package.
+func (r requirement) isIn(pkg string) bool { return strings.HasSuffix("/"+pkg, "/"+r.pkg) }
+
 var (
 	testName = regexp.MustCompile(`Test\w+`)
 	// testList matches tests followed by their packages: `TestA`, `TestB` (wal, snapshot).
@@ -43,7 +46,7 @@ func checkRequired(required []requirement, records []record) error {
 	var errs []error
 	for _, want := range required {
 		if !slices.ContainsFunc(records, func(r record) bool {
-			return strings.HasSuffix("/"+r.Package, "/"+want.pkg) && r.Tests[want.test].Action == "pass"
+			return want.isIn(r.Package) && r.Tests[want.test].Action == "pass"
 		}) {
 			errs = append(errs, fmt.Errorf("the required test %s (%s) did not pass", want.test, want.pkg))
 		}

@@ -27,8 +27,8 @@ type journal struct {
 // settingPrefixes begin the environment variables that change what a test does.
 var settingPrefixes = []string{"REDOUBT_TEST_", "RAPID_", "GOFLAGS="}
 
-// openJournal returns the journal of the work tree, the tier and the settings in env.
-func openJournal(dir string, t tier, env []string) (*journal, error) {
+// openJournal returns the journal of the work tree, the tier, the shard and the settings in env.
+func openJournal(dir string, t tier, part shard, env []string) (*journal, error) {
 	tree, err := readTree(dir)
 	if err != nil {
 		return nil, err
@@ -37,7 +37,7 @@ func openJournal(dir string, t tier, env []string) (*journal, error) {
 		return !slices.ContainsFunc(settingPrefixes, func(prefix string) bool { return strings.HasPrefix(entry, prefix) })
 	})
 	slices.Sort(settings)
-	key := sha256.Sum256(fmt.Appendf(nil, "%s %s %q", tree.content, runtime.Version(), settings))
+	key := sha256.Sum256(fmt.Appendf(nil, "%s %s %v %q", tree.content, runtime.Version(), part, settings))
 
 	j := &journal{dir: dir, tree: tree, path: filepath.Join("bin", "results", fmt.Sprintf("%s-%x.json", t, key[:8]))}
 	j.records, err = readRecords(filepath.Join(dir, j.path))

@@ -140,7 +140,7 @@ func TestJournalBelongsToOneTree(t *testing.T) {
 	dir := newRepository(t, map[string]string{"tracked": "1"})
 	git(t, dir, "add", "tracked")
 	path := func(in tier, env ...string) string {
-		j, err := openJournal(dir, in, env)
+		j, err := openJournal(dir, in, shard{}, env)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -174,7 +174,7 @@ func TestJournalBelongsToOneTree(t *testing.T) {
 
 func TestJournalKeepsOnlyVerdictsOnItsTree(t *testing.T) {
 	dir := newRepository(t, map[string]string{"file": ""})
-	j, err := openJournal(dir, all, nil)
+	j, err := openJournal(dir, all, shard{}, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -191,7 +191,7 @@ func TestJournalKeepsOnlyVerdictsOnItsTree(t *testing.T) {
 		t.Error("the edit was not noticed")
 	}
 
-	j, err = openJournal(dir, all, nil)
+	j, err = openJournal(dir, all, shard{}, nil)
 	if err != nil || len(j.records) != 1 || j.records[0].Job != "kept" {
 		t.Errorf("the journal has %+v (%v)", j, err)
 	}

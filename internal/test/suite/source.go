@@ -25,7 +25,7 @@ type snippet struct{ name, file, text string }
 
 // The functions of package testenv that make a test or a subtest long, and those that mark a threshold.
 var (
-	longMarks      = []string{"Exhaustive", "RedoubtWithTags", "BeforeResumption", "BeforeFinalization", "BeforeRollingKeys"}
+	longMarks      = []string{"Exhaustive", "RedoubtWithTags"}
 	thresholdMarks = []string{"Measurement", "Measuring"}
 )
 

@@ -35,7 +35,8 @@ type suite struct {
 	cpus     int
 	change   change // in the tiers changed and stress
 	resume   bool   // keep a journal, and continue it
-	dryRun   bool   // only list the tests that the tier picks
+	shard    shard
+	dryRun   bool // only list the tests that the tier picks
 
 	// In the tier stress.
 	oldCode   map[string]bool // the declarations that the changed test files had before
@@ -70,7 +71,7 @@ func (s *suite) run(ctx context.Context, patterns []string) error {
 		return err
 	}
 	if s.resume {
-		journal, err := openJournal(s.dir, s.tier, s.plainEnv)
+		journal, err := openJournal(s.dir, s.tier, s.shard, s.plainEnv)
 		if err != nil {
 			return err
 		}
@@ -96,6 +97,7 @@ func (s *suite) run(ctx context.Context, patterns []string) error {
 			jobs = slices.Concat(checks, jobs)
 		}
 	}
+	jobs = s.shard.jobs(jobs, s.tests)
 	jobs, s.results = withoutIdle(jobs, s.tests, s.tier)
 	if s.resume {
 		jobs = s.withoutDone(jobs)
@@ -116,7 +118,7 @@ func (s *suite) run(ctx context.Context, patterns []string) error {
 		// A list of the required tests that have yet to run would only bury the failures.
 		return errors.Join(context.Cause(ctx), err)
 	}
-	return errors.Join(err, checkRequired(s.required, slices.Concat(s.earlier, records)))
+	return errors.Join(err, checkRequired(s.shard.requirements(s.required, s.tests), slices.Concat(s.earlier, records)))
 }
 
 // withoutDone removes the jobs that the journal has, and takes over their results.

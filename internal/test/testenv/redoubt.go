@@ -30,8 +30,14 @@ func RedoubtWithTags(t TB, tags ...string) string {
 // place of "(devel)", and must be as long.
 func RedoubtOfVersion(t TB, dir, version string) string {
 	t.Helper()
+	return WithVersion(t, Redoubt(t), dir, version)
+}
+
+// WithVersion is RedoubtOfVersion for another build of the program.
+func WithVersion(t TB, build, dir, version string) string {
+	t.Helper()
 	const unversioned = "mod\tgithub.com/redoubtdb/redoubt\t(devel)\t"
-	program, err := os.ReadFile(Redoubt(t))
+	program, err := os.ReadFile(build)
 	if err != nil {
 		t.Fatalf("redoubt %s: %v", version, err)
 	}

@@ -9,7 +9,7 @@ import (
 )
 
 func TestReleased(t *testing.T) {
-	path := Released(t)
+	path := Previous(t)
 	out, code, err := Run(t.Context(), Command{Name: "redoubt", Path: path, Args: []string{"help"}})
 	if err != nil || code != 0 || !strings.Contains(out, "Run one node") {
 		t.Errorf("%s help: exit %d, %v\n%s", path, code, err, out)
@@ -18,7 +18,7 @@ func TestReleased(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	again, err := buildCommit(Root(t), filepath.Dir(filepath.Dir(path)), releasedCommit)
+	again, err := buildCommit(Root(t), filepath.Dir(filepath.Dir(path)), PreviousCommit)
 	if err != nil || again != path {
 		t.Fatalf("again: %s, %v", again, err)
 	}

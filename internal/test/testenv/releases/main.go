@@ -1,14 +1,17 @@
-// Command releases builds the programs of the earlier releases that tests start, so that no test has to.
+// Command releases builds the program of the latest release, so that no test has to, and prints its path.
 package main
 
 import (
+	"fmt"
 	"log"
 
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 )
 
 func main() {
-	if err := testenv.BuildReleases(); err != nil {
+	path, err := testenv.BuildPrevious()
+	if err != nil {
 		log.Fatal(err)
 	}
+	fmt.Println(path)
 }

@@ -17,7 +17,7 @@ at redoubt snapshot show golden --json
 at redoubt snapshot verify golden --replay --json
 at redoubt snapshot create --name old --up-to 100 --temp-dir . --json
 at redoubt snapshot create --name new --json
-at redoubt snapshot gc --keep-snapshots 1 --grace 1h --quick --dry-run --json
+at redoubt snapshot gc --keep-snapshots 1 --delete-named --grace 1h --quick --dry-run --json
 at redoubt snapshot rm old --json
 at redoubt snapshot remove new --force --json
 at redoubt failover --to dev-2 --timeout 1m --json
