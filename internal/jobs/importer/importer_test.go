@@ -2,6 +2,7 @@ package importer
 
 import (
 	"bytes"
+	"context"
 	"errors"
 	"fmt"
 	"net"
@@ -29,7 +30,7 @@ func TestImport(t *testing.T) {
 		"unsupported": unsupported, "scan changes": scanChanges, "command line": commandLine,
 		"failover to a replica": failoverToReplica, "failover without a replica": failoverWithoutReplica,
 		"write quorum": writeQuorumExcludesImporter, "sentinel": sentinelIgnoresImporter, "source shuts down": sourceShutsDown,
-		"valkey migration": valkeyMigration, "redis migration": redisMigration,
+		"valkey migration": valkeyMigration, "redis migration": redisMigration, "send fails after its reply": sendFailsAfterItsReply,
 	}
 	for i, build := range []testenv.RedisBuild{testenv.Redis62, testenv.RedisDebian, testenv.Redis74, testenv.Redis8, testenv.Valkey9} {
 		cases[string(build)] = func(t *testing.T, to *peer) {
@@ -142,6 +143,28 @@ func lostReplies(t *testing.T, to *peer) {
 	if n := from.info().Int("sync_partial_ok"); n > 0 {
 		t.Errorf("the link to the source was made anew %d times", n)
 	}
+}
+
+// sendFailsAfterItsReply breaks the connection to the cluster while no batch is unanswered.
+func sendFailsAfterItsReply(t *testing.T, to *peer) {
+	from := startSource(t, testenv.RedisDebian)
+	var tapped atomic.Bool
+	committed, commit := context.WithCancel(t.Context())
+	defer commit()
+	c := config(to, from)
+	c.Target = to.tapped(func(c net.Conn, b []byte) {
+		if bytes.Contains(b, []byte("first-key")) && !tapped.Swap(true) {
+			_, _ = c.Write(b)
+			<-committed.Done()
+			c.Close()
+		}
+	})
+	begin(t, c).reach(PhaseFollowing)
+	from.do("SET first-key 1")
+	to.await("GET first-key", "1")
+	commit()
+	from.do("SET second-key 2")
+	to.await("GET second-key", "2")
 }
 
 // gated is a Config whose batches wait while shut is set.

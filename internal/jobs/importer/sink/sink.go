@@ -326,25 +326,19 @@ func (s *Session) serve(ctx context.Context, worked func()) error {
 	}
 	g, ctx := errgroup.WithContext(ctx)
 	context.AfterFunc(ctx, conn.Close)
-	g.Go(func() (err error) {
-		for i := 0; i < len(again) && err == nil; i++ {
-			err = conn.SendBytes(again[i].bytes)
-		}
-		for err == nil {
-			select {
-			case r := <-s.queue:
-				flying <- r
-				err = conn.SendBytes(r.bytes)
-			case <-ctx.Done():
-				return nil
-			}
-		}
-		return nil // the reader finds out, and may still get the node's reason
+	var sendErr error // the reader returns it, unless it still gets the node's reason
+	g.Go(func() error {
+		defer close(flying)
+		sendErr = s.transmit(ctx, conn, again, flying)
+		return nil
 	})
 	g.Go(func() error {
 		for {
 			select {
-			case r := <-flying:
+			case r, more := <-flying:
+				if !more {
+					return sendErr
+				}
 				reply, err := conn.Next()
 				if err = errors.Join(err, reply.Err); err != nil {
 					s.sent = append(s.sent, r)
@@ -358,9 +352,29 @@ func (s *Session) serve(ctx context.Context, worked func()) error {
 		}
 	})
 	err := g.Wait()
-	close(flying)
 	for r := range flying {
 		s.sent = append(s.sent, r)
 	}
 	return err
+}
+
+// transmit sends the unanswered requests again, and then those of the queue, until that fails or ctx ends.
+func (s *Session) transmit(ctx context.Context, conn *wire.Conn, again []*request, flying chan<- *request) error {
+	for _, r := range again {
+		if err := conn.SendBytes(r.bytes); err != nil {
+			return err
+		}
+	}
+
+	for {
+		select {
+		case r := <-s.queue:
+			flying <- r
+			if err := conn.SendBytes(r.bytes); err != nil {
+				return err
+			}
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		}
+	}
 }
