@@ -398,15 +398,21 @@ func TestPausedWorkerIsClosedOnceOthersHaveWaitedLong(t *testing.T) {
 		time.Sleep(10 * flow.WritePatience)
 		s.wantNoLosses()
 
-		// Only the time counts in which a client waits.
+		// Only the time counts in which a client waits. Its timeout does not divide WritePatience, because a client
+		// that leaves at the very instant of its turn may lose the job.
+		const timeout = 7 * time.Second
 		var waited time.Duration
-		for got := ""; got != "(100001)" && waited < 2*flow.WritePatience; time.Sleep(5 * time.Second) {
+		for range 2 * flow.WritePatience / timeout {
 			p, began := s.peer(), time.Now()
-			noError(t, p.SetDeadline(began.Add(5*time.Second)))
+			noError(t, p.SetDeadline(began.Add(timeout)))
 			p.send("LPOP q")
-			got = p.reply()
+			got := p.reply()
 			waited += time.Since(began)
 			p.Close()
+			if got == "(100001)" {
+				break
+			}
+			time.Sleep(timeout)
 		}
 		if (waited-flow.WritePatience).Abs() > 5*time.Second || s.Evicted() != 1 || s.DroppedWrites() != 1 {
 			t.Errorf("after waits of %v, %d clients were evicted, %d without a write's reply", waited, s.Evicted(), s.DroppedWrites())
