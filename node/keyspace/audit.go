@@ -66,7 +66,7 @@ func inOrdered[K, V any](o *ordered[K, V], holds func(K, V) bool) invariant {
 		if i >= len(chunk) {
 			return true
 		}
-		c, j, _ := o.place(chunk[i].key)
+		c, j, _ := placeOrdered(o, chunk[i].key)
 		return holds(chunk[i].key, chunk[i].val) && c*orderedChunk+j == at
 	}}
 }
@@ -170,7 +170,7 @@ func (a *Audit) key(s *store, h *header) bool {
 		return false
 	}
 	if hash := h.expiringHash(); hash != nil {
-		if d := (deadline{hash.times.first, h}); s.hashes.get(d) == nil && s.parked.get(d) == nil {
+		if d := (deadline{hash.times.first, h}); getOrdered(&s.hashes.ordered, d) == nil && getOrdered(&s.parked.ordered, d) == nil {
 			return false
 		}
 	}

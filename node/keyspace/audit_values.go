@@ -25,7 +25,7 @@ func (a *Audit) ofHash(h *Hash) []invariant {
 	}
 	f := h.fields
 	return []invariant{a.inTable(&f.table, func(r *header) bool {
-		return f.finds(r) && (!r.hasExpire() || h.times != nil && h.times.order.get(deadline{r.expireAt(), r}) != nil)
+		return f.finds(r) && (!r.hasExpire() || h.times != nil && getOrdered(&h.times.order.ordered, deadline{r.expireAt(), r}) != nil)
 	})}
 }
 
@@ -136,7 +136,7 @@ func (a *Audit) ofStream(s *Stream) []invariant {
 	})
 	if ps := s.producers; ps != nil {
 		all = append(all, inOrdered(&ps.byAge, func(r *producerRecord, _ struct{}) bool {
-			return s.record(r.of.name, r.iid) == r && r.of.byAge.get(r) != nil && r.of.byIID.n == r.of.byAge.n
+			return s.record(r.of.name, r.iid) == r && getOrdered(&r.of.byAge, r) != nil && r.of.byIID.n == r.of.byAge.n
 		}))
 	}
 	return all
@@ -152,11 +152,11 @@ func ofGroup(g *StreamGroup) []invariant {
 		}),
 		inOrdered(&g.consumers, func(_ []byte, c *StreamConsumer) bool { return g.numbers[c.number] == c }),
 		inOrdered(&g.pending, func(id StreamID, p StreamPending) bool {
-			owned := p.consumer == noConsumer || g.numbers[p.consumer].pending.get(id) != nil
-			return owned && (g.byTime == nil || g.byTime.get(delivery{p.Time, id}) != nil || !g.stream.Has(id))
+			owned := p.consumer == noConsumer || getOrdered(&g.numbers[p.consumer].pending, id) != nil
+			return owned && (g.byTime == nil || getOrdered(g.byTime, delivery{p.Time, id}) != nil || !g.stream.Has(id))
 		}),
 		inOrdered(g.byTime, func(d delivery, _ struct{}) bool {
-			p := g.pending.get(d.id)
+			p := getOrdered(&g.pending, d.id)
 			return p != nil && p.Time == d.time
 		}),
 	}

@@ -21,7 +21,7 @@ func (s *Stream) adoptParts() {
 	})
 	if ps := s.producers; ps != nil {
 		ps.byName.total, ps.byAge.total = total, total
-		ps.byName.each(func(_ []byte, p **producer) bool {
+		eachOrdered(&ps.byName, func(_ []byte, p **producer) bool {
 			(*p).byIID.total, (*p).byAge.total = total, total
 			return true
 		})
@@ -60,7 +60,7 @@ func (ps *streamProducers) defragment(m *heapmove.Mover) {
 	defragmentOrdered(m, &ps.byName, func(name *[]byte, place **producer) {
 		p := heapmove.Struct(m, *place)
 		if p != *place {
-			p.byAge.each(func(r *producerRecord, _ *struct{}) bool {
+			eachOrdered(&p.byAge, func(r *producerRecord, _ *struct{}) bool {
 				r.of = p
 				return true
 			})
@@ -82,6 +82,6 @@ func (ps *streamProducers) defragment(m *heapmove.Mover) {
 
 // replaceIn puts the copy of a record in the place of its original.
 func (r *producerRecord) replaceIn(byAge *ordered[*producerRecord, struct{}]) {
-	c, i, _ := byAge.place(r)
+	c, i, _ := placeOrdered(byAge, r)
 	byAge.chunks[c][i].key = r
 }

@@ -84,7 +84,7 @@ func (s *store) mayHaveDueKeys(nowMs int64) bool {
 // MayHaveDue reports false if neither TakeDue nor DueHash has anything to do in any database.
 func (ks *Keyspace) MayHaveDue(nowMs int64) bool {
 	for _, db := range ks.dbs {
-		if first, _, ok := db.hashes.first(); ok && first.at < nowMs || db.mayHaveDueKeys(nowMs) {
+		if first, _, ok := firstOrdered(&db.hashes.ordered); ok && first.at < nowMs || db.mayHaveDueKeys(nowMs) {
 			return true
 		}
 	}

@@ -42,7 +42,7 @@ func (s *schedule) add(u *Undo, at int64, r *header) {
 
 // before counts the records whose time is earlier than at.
 func (s *schedule) before(at int64) int {
-	c, n, _ := s.place(deadline{at: at})
+	c, n, _ := placeOrdered(&s.ordered, deadline{at: at})
 	for _, chunk := range s.chunks[:c] {
 		n += len(chunk)
 	}
@@ -204,8 +204,8 @@ func (h *Hash) retime() {
 
 func (t *fieldTimes) sumUp() {
 	if t.order != nil {
-		first, _, _ := t.order.first()
-		last, _, _ := t.order.last()
+		first, _, _ := firstOrdered(&t.order.ordered)
+		last, _, _ := lastOrdered(&t.order.ordered)
 		t.n, t.first, t.last = t.order.n, first.at, last.at
 		return
 	}
@@ -234,7 +234,7 @@ func (db *DB) ExpiringHashes() int { return db.size(frozen, expiringHashes) }
 // out frozen and hidden keys.
 func (db *DB) DueHash(nowMs int64) (Ref, bool) {
 	for {
-		first, _, ok := db.hashes.first()
+		first, _, ok := firstOrdered(&db.hashes.ordered)
 		if !ok || first.at >= nowMs {
 			return Ref{h: first.r}, false
 		}
@@ -254,7 +254,7 @@ func (db *DB) exempt(h *header) bool {
 // unpark schedules the parked hashes again that are no longer frozen or hidden.
 func (db *DB) unpark() {
 	var back []deadline
-	db.parked.each(func(d deadline, _ *struct{}) bool {
+	eachOrdered(&db.parked.ordered, func(d deadline, _ *struct{}) bool {
 		if !db.exempt(d.r) {
 			back = append(back, d)
 		}

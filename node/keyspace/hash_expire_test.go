@@ -145,7 +145,7 @@ func TestNearlyOrderedKeysLeaveLittleRoom(t *testing.T) {
 	var bytes int64
 	o := newOrdered[int64, struct{}](cmp.Compare[int64], &bytes)
 	for i := range int64(keys) {
-		o.set((i+3)^7, struct{}{})
+		setOrdered(&o, (i+3)^7, struct{}{})
 	}
 	if bytes > keys*keySize*5/4 {
 		t.Errorf("%d keys take %d bytes", keys, bytes)

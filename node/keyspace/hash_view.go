@@ -45,7 +45,7 @@ func (v HashView) EachDue(fn func(field []byte) bool) {
 	switch {
 	case !v.Hides():
 	case v.h.fields != nil:
-		v.h.times.order.each(func(d deadline, _ *struct{}) bool { return v.due(d.at) && fn(d.r.keyBytes()) })
+		eachOrdered(&v.h.times.order.ordered, func(d deadline, _ *struct{}) bool { return v.due(d.at) && fn(d.r.keyBytes()) })
 	default:
 		v.h.EachWithExpiry(func(field, _ []byte, at int64) bool { return !v.due(at) || fn(bytes.Clone(field)) })
 	}

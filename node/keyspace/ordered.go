@@ -13,7 +13,7 @@ const orderedChunk = 128
 // ordered is a map whose keys have an order. It grows at its end without moving
 // anything, which is where nearly all keys of streams are added, and leaves its
 // chunks full then. Keys and values without pointers cost the garbage collector
-// nothing.
+// nothing. It has functions instead of methods, for the reason given at stack.
 type ordered[K, V any] struct {
 	cmp    func(a, b K) int
 	chunks [][]orderedItem[K, V] // none is empty
@@ -32,7 +32,7 @@ func newOrdered[K, V any](cmp func(a, b K) int, total *int64) ordered[K, V] {
 	return ordered[K, V]{cmp: cmp, total: total}
 }
 
-func (o *ordered[K, V]) account(delta int) {
+func accountOrdered[K, V any](o *ordered[K, V], delta int) {
 	o.mem += int64(delta)
 	*o.total += int64(delta)
 }
@@ -41,9 +41,9 @@ func chunkMem[K, V any](n int) int { return allocSize(n * int(unsafe.Sizeof(orde
 
 func listMem(n int) int { return allocSize(n * int(unsafe.Sizeof([]byte(nil)))) }
 
-// place is where key is, or would be put: chunk and index. The index may be just
+// placeOrdered is where key is, or would be put: chunk and index. The index may be just
 // behind the chunk's last element.
-func (o *ordered[K, V]) place(key K) (c, i int, found bool) {
+func placeOrdered[K, V any](o *ordered[K, V], key K) (c, i int, found bool) {
 	if len(o.chunks) == 0 {
 		return 0, 0, false
 	}
@@ -56,34 +56,34 @@ func (o *ordered[K, V]) place(key K) (c, i int, found bool) {
 	return c, i, found
 }
 
-// get is the value of key, to be read or changed until the next change of the map;
+// getOrdered is the value of key, to be read or changed until the next change of the map;
 // nil when there is none.
-func (o *ordered[K, V]) get(key K) *V {
-	c, i, found := o.place(key)
+func getOrdered[K, V any](o *ordered[K, V], key K) *V {
+	c, i, found := placeOrdered(o, key)
 	if !found {
 		return nil
 	}
 	return &o.chunks[c][i].val
 }
 
-// set gives key a value and reports whether it is new.
-func (o *ordered[K, V]) set(key K, val V) (added bool) {
-	c, i, found := o.place(key)
+// setOrdered gives key a value and reports whether it is new.
+func setOrdered[K, V any](o *ordered[K, V], key K, val V) (added bool) {
+	c, i, found := placeOrdered(o, key)
 	switch {
 	case found:
 		o.chunks[c][i].val = val
 		return false
 	case len(o.chunks) == 0 || c == len(o.chunks)-1 && i == orderedChunk:
-		o.insertChunk(len(o.chunks), []orderedItem[K, V]{{val, key}})
+		insertChunk(o, len(o.chunks), []orderedItem[K, V]{{val, key}})
 		o.n++
 		return true
 	case len(o.chunks[c]) == orderedChunk:
-		o.split(c)
+		splitChunk(o, c)
 		if half := len(o.chunks[c]); i > half {
 			c, i = c+1, i-half
 		}
 	}
-	chunk := o.roomy(c)
+	chunk := roomyChunk(o, c)
 	chunk = chunk[:len(chunk)+1]
 	copy(chunk[i+1:], chunk[i:])
 	chunk[i] = orderedItem[K, V]{val, key}
@@ -92,30 +92,30 @@ func (o *ordered[K, V]) set(key K, val V) (added bool) {
 	return true
 }
 
-// roomy is chunk c with room for one more element.
-func (o *ordered[K, V]) roomy(c int) []orderedItem[K, V] {
+// roomyChunk is chunk c with room for one more element.
+func roomyChunk[K, V any](o *ordered[K, V], c int) []orderedItem[K, V] {
 	chunk := o.chunks[c]
 	if len(chunk) < cap(chunk) {
 		return chunk
 	}
-	return o.resize(c, min(2*len(chunk), orderedChunk))
+	return resizeChunk(o, c, min(2*len(chunk), orderedChunk))
 }
 
-// resize moves chunk c to an allocation for n elements.
-func (o *ordered[K, V]) resize(c, n int) []orderedItem[K, V] {
+// resizeChunk moves chunk c to an allocation for n elements.
+func resizeChunk[K, V any](o *ordered[K, V], c, n int) []orderedItem[K, V] {
 	old := o.chunks[c]
 	chunk := append(make([]orderedItem[K, V], 0, n), old...)
-	o.account(chunkMem[K, V](n) - chunkMem[K, V](cap(old)))
+	accountOrdered(o, chunkMem[K, V](n)-chunkMem[K, V](cap(old)))
 	o.chunks[c] = chunk
 	return chunk
 }
 
-func (o *ordered[K, V]) insertChunk(c int, chunk []orderedItem[K, V]) {
-	o.account(chunkMem[K, V](cap(chunk)))
+func insertChunk[K, V any](o *ordered[K, V], c int, chunk []orderedItem[K, V]) {
+	accountOrdered(o, chunkMem[K, V](cap(chunk)))
 	if len(o.chunks) == cap(o.chunks) {
 		grown := make([][]orderedItem[K, V], len(o.chunks), max(1, 2*len(o.chunks)))
 		copy(grown, o.chunks)
-		o.account(listMem(cap(grown)) - listMem(cap(o.chunks)))
+		accountOrdered(o, listMem(cap(grown))-listMem(cap(o.chunks)))
 		o.chunks = grown
 	}
 	o.chunks = o.chunks[:len(o.chunks)+1]
@@ -123,41 +123,41 @@ func (o *ordered[K, V]) insertChunk(c int, chunk []orderedItem[K, V]) {
 	o.chunks[c] = chunk
 }
 
-func (o *ordered[K, V]) removeChunk(c int) {
-	o.account(-chunkMem[K, V](cap(o.chunks[c])))
+func removeChunk[K, V any](o *ordered[K, V], c int) {
+	accountOrdered(o, -chunkMem[K, V](cap(o.chunks[c])))
 	copy(o.chunks[c:], o.chunks[c+1:])
 	o.chunks[len(o.chunks)-1] = nil
 	o.chunks = o.chunks[:len(o.chunks)-1]
 	if need := max(1, 2*len(o.chunks)); 2*need <= cap(o.chunks) {
 		shrunk := append(make([][]orderedItem[K, V], 0, need), o.chunks...)
-		o.account(listMem(need) - listMem(cap(o.chunks)))
+		accountOrdered(o, listMem(need)-listMem(cap(o.chunks)))
 		o.chunks = shrunk
 	}
 	if len(o.chunks) == 0 {
-		o.account(-listMem(cap(o.chunks)))
+		accountOrdered(o, -listMem(cap(o.chunks)))
 		o.chunks = nil
 	}
 }
 
-// split moves the upper half of chunk c to one of its own.
-func (o *ordered[K, V]) split(c int) {
+// splitChunk moves the upper half of chunk c to one of its own.
+func splitChunk[K, V any](o *ordered[K, V], c int) {
 	chunk := o.chunks[c]
 	half := len(chunk) / 2
 	upper := append(make([]orderedItem[K, V], 0, orderedChunk), chunk[half:]...)
 	clear(chunk[half:])
 	o.chunks[c] = chunk[:half]
 	if c == len(o.chunks)-1 { // keys that arrive nearly in order, such as deadlines, would leave every chunk half empty
-		o.resize(c, half)
+		resizeChunk(o, c, half)
 	}
-	o.insertChunk(c+1, upper)
+	insertChunk(o, c+1, upper)
 }
 
-func (o *ordered[K, V]) delAt(c, i int) {
+func deleteOrderedAt[K, V any](o *ordered[K, V], c, i int) {
 	o.n--
 	chunk := o.chunks[c]
 	last := len(chunk) - 1
 	if last == 0 {
-		o.removeChunk(c)
+		removeChunk(o, c)
 		return
 	}
 	copy(chunk[i:], chunk[i+1:])
@@ -168,16 +168,16 @@ func (o *ordered[K, V]) delAt(c, i int) {
 		return
 	}
 	if c+1 < len(o.chunks) && last+len(o.chunks[c+1]) <= orderedChunk/2 {
-		o.resize(c, orderedChunk/2)
+		resizeChunk(o, c, orderedChunk/2)
 		o.chunks[c] = append(o.chunks[c], o.chunks[c+1]...)
-		o.removeChunk(c + 1)
+		removeChunk(o, c+1)
 		return
 	}
-	o.resize(c, 2*last)
+	resizeChunk(o, c, 2*last)
 }
 
-// first and last are the elements at the ends; ok is false when there is none.
-func (o *ordered[K, V]) first() (key K, val *V, ok bool) {
+// firstOrdered and lastOrdered are the elements at the ends; ok is false when there is none.
+func firstOrdered[K, V any](o *ordered[K, V]) (key K, val *V, ok bool) {
 	if o.n == 0 {
 		return key, nil, false
 	}
@@ -185,7 +185,7 @@ func (o *ordered[K, V]) first() (key K, val *V, ok bool) {
 	return p.key, &p.val, true
 }
 
-func (o *ordered[K, V]) last() (key K, val *V, ok bool) {
+func lastOrdered[K, V any](o *ordered[K, V]) (key K, val *V, ok bool) {
 	if o.n == 0 {
 		return key, nil, false
 	}
@@ -194,8 +194,8 @@ func (o *ordered[K, V]) last() (key K, val *V, ok bool) {
 	return p.key, &p.val, true
 }
 
-// each calls fn with every element in order until it returns false.
-func (o *ordered[K, V]) each(fn func(key K, val *V) bool) {
+// eachOrdered calls fn with every element in order until it returns false.
+func eachOrdered[K, V any](o *ordered[K, V], fn func(key K, val *V) bool) {
 	for c := range o.chunks {
 		for i := range o.chunks[c] {
 			if p := &o.chunks[c][i]; !fn(p.key, &p.val) {
@@ -205,10 +205,10 @@ func (o *ordered[K, V]) each(fn func(key K, val *V) bool) {
 	}
 }
 
-// from calls fn with every element from the first key that is not below key, in
+// eachOrderedFrom calls fn with every element from the first key that is not below key, in
 // order, until it returns false.
-func (o *ordered[K, V]) from(key K, fn func(key K, val *V) bool) {
-	c, i, _ := o.place(key)
+func eachOrderedFrom[K, V any](o *ordered[K, V], key K, fn func(key K, val *V) bool) {
+	c, i, _ := placeOrdered(o, key)
 	for ; c < len(o.chunks); c, i = c+1, 0 {
 		for ; i < len(o.chunks[c]); i++ {
 			if p := &o.chunks[c][i]; !fn(p.key, &p.val) {
@@ -218,10 +218,10 @@ func (o *ordered[K, V]) from(key K, fn func(key K, val *V) bool) {
 	}
 }
 
-// downFrom is from in the other direction, beginning at the last key that is not
+// eachOrderedDownFrom is eachOrderedFrom in the other direction, beginning at the last key that is not
 // above key.
-func (o *ordered[K, V]) downFrom(key K, fn func(key K, val *V) bool) {
-	c, i, found := o.place(key)
+func eachOrderedDownFrom[K, V any](o *ordered[K, V], key K, fn func(key K, val *V) bool) {
+	c, i, found := placeOrdered(o, key)
 	if !found {
 		i--
 	}
@@ -239,15 +239,15 @@ func (o *ordered[K, V]) downFrom(key K, fn func(key K, val *V) bool) {
 	}
 }
 
-// clone is a deep copy, of values by copy, that belongs to total.
-func (o *ordered[K, V]) clone(total *int64, copyVal func(V) V) ordered[K, V] {
+// cloneOrdered is a deep copy, of values by copy, that belongs to total.
+func cloneOrdered[K, V any](o *ordered[K, V], total *int64, copyVal func(V) V) ordered[K, V] {
 	c := newOrdered[K, V](o.cmp, total)
-	o.each(func(key K, val *V) bool {
-		c.set(key, copyVal(*val))
+	eachOrdered(o, func(key K, val *V) bool {
+		setOrdered(&c, key, copyVal(*val))
 		return true
 	})
 	return c
 }
 
-// release takes the map off its owner's sum; it is not to be used any more, but stays intact for a rollback.
-func (o *ordered[K, V]) release() { *o.total -= o.mem }
+// releaseOrdered takes the map off its owner's sum; it is not to be used any more, but stays intact for a rollback.
+func releaseOrdered[K, V any](o *ordered[K, V]) { *o.total -= o.mem }

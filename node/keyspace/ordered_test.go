@@ -47,9 +47,9 @@ func TestOrderedAgainstModel(t *testing.T) {
 				}
 			},
 			"append": func(t *rapid.T) {
-				last, _, _ := o.last()
+				last, _, _ := lastOrdered(&o)
 				for i := range rapid.IntRange(1, 300).Draw(t, "n") {
-					o.set(last+i+1, i)
+					setOrdered(&o, last+i+1, i)
 					m[last+i+1] = i
 				}
 			},
@@ -57,7 +57,7 @@ func TestOrderedAgainstModel(t *testing.T) {
 				for range rapid.IntRange(1, 200).Draw(t, "n") {
 					k, v := key.Draw(t, "key"), rapid.Int().Draw(t, "val")
 					_, there := m[k]
-					if o.set(k, v) == there {
+					if setOrdered(&o, k, v) == there {
 						t.Fatalf("set of %d: new %v", k, !there)
 					}
 					m[k] = v
@@ -77,7 +77,7 @@ func TestOrderedAgainstModel(t *testing.T) {
 				want := slices.Sorted(maps.Keys(m))
 				k := key.Draw(t, "key")
 				at, found := slices.BinarySearch(want, k)
-				if got := o.get(k); (got != nil) != found || found && *got != m[k] {
+				if got := getOrdered(&o, k); (got != nil) != found || found && *got != m[k] {
 					t.Fatalf("get of %d", k)
 				}
 				collect := func(walk func(fn func(k int, v *int) bool)) (got []int) {
@@ -90,13 +90,13 @@ func TestOrderedAgainstModel(t *testing.T) {
 					})
 					return got
 				}
-				up := collect(func(fn func(int, *int) bool) { o.from(k, fn) })
-				down := collect(func(fn func(int, *int) bool) { o.downFrom(k, fn) })
+				up := collect(func(fn func(int, *int) bool) { eachOrderedFrom(&o, k, fn) })
+				down := collect(func(fn func(int, *int) bool) { eachOrderedDownFrom(&o, k, fn) })
 				slices.Reverse(down)
 				if found {
 					at++
 				}
-				if !slices.Equal(down, want[:at]) || !slices.Equal(collect(o.each), want) {
+				if !slices.Equal(down, want[:at]) || !slices.Equal(collect(func(fn func(int, *int) bool) { eachOrdered(&o, fn) }), want) {
 					t.Fatalf("downwards from %d: %v", k, down)
 				}
 				if found {
@@ -105,17 +105,17 @@ func TestOrderedAgainstModel(t *testing.T) {
 				if !slices.Equal(up, want[at:]) {
 					t.Fatalf("upwards from %d: %v", k, up)
 				}
-				first, _, ok := o.first()
-				last, _, _ := o.last()
+				first, _, ok := firstOrdered(&o)
+				last, _, _ := lastOrdered(&o)
 				if ok != (len(want) > 0) || ok && (first != want[0] || last != want[len(want)-1]) {
 					t.Fatalf("ends %d and %d", first, last)
 				}
 			},
 			"clone": func(t *rapid.T) {
 				var other int64
-				c := o.clone(&other, func(v int) int { return v })
+				c := cloneOrdered(&o, &other, func(v int) int { return v })
 				checkOrdered(t, &c)
-				o.release()
+				releaseOrdered(&o)
 				if total != 0 {
 					t.Fatalf("%d bytes after release", total)
 				}
@@ -136,7 +136,7 @@ func TestOrderedGivesMemoryBack(t *testing.T) {
 		var total int64
 		o := newOrdered[int, [2]int](cmp.Compare[int], &total)
 		for i := range 100_000 {
-			o.set(i, [2]int{})
+			setOrdered(&o, i, [2]int{})
 		}
 		for i := range 100_000 {
 			if !keep(i) {

@@ -68,7 +68,7 @@ func (s *Stream) pageOut() {
 		return
 	}
 	i := 0
-	s.blocks.each(func(_ StreamID, b *streamBlock) bool {
+	eachOrdered(&s.blocks, func(_ StreamID, b *streamBlock) bool {
 		if i++; i > 1 && i < s.blocks.n && len(*b) != pagedBlockSize {
 			s.replaceBlock(b, binary.LittleEndian.AppendUint32(nil, p.Store(*b)))
 		}

@@ -117,7 +117,7 @@ func (s *Stream) AddPacked(id StreamID, args [][]byte, packed *PackedEntry) erro
 	}
 	s.willAdd(id)
 	u := s.willChange()
-	master, block, ok := s.blocks.last()
+	master, block, ok := lastOrdered(&s.blocks)
 	if ok {
 		s.openBlock(block)
 		s.blockWillChange(master, *block)
@@ -169,7 +169,7 @@ func (s *Stream) replaceBlock(block *streamBlock, b streamBlock) {
 
 func (s *Stream) removeBlock(master StreamID) {
 	u := s.willChange()
-	if block := s.blocks.get(master); block != nil {
+	if block := getOrdered(&s.blocks, master); block != nil {
 		s.parts -= int64(allocSize(cap(*block)))
 		removeOrdered(u, &s.blocks, master)
 	}
@@ -177,7 +177,7 @@ func (s *Stream) removeBlock(master StreamID) {
 
 func (s *Stream) clone(home *account) Object {
 	c := newStream(home)
-	c.blocks = s.blocks.clone(&c.parts, func(b streamBlock) streamBlock {
+	c.blocks = cloneOrdered(&s.blocks, &c.parts, func(b streamBlock) streamBlock {
 		b = large.Clone(b, allocSize(len(b)))
 		c.parts += int64(allocSize(cap(b)))
 		return b

@@ -60,7 +60,7 @@ func (g *StreamGroup) Released() []StreamID {
 
 // deliveries returns the wanted pending entries in the order in which they are claimed.
 func (g *StreamGroup) deliveries(wanted func(*StreamPending) bool) (all []delivery) {
-	g.pending.each(func(id StreamID, p *StreamPending) bool {
+	eachOrdered(&g.pending, func(id StreamID, p *StreamPending) bool {
 		if wanted(p) {
 			all = append(all, delivery{p.Time, id})
 		}
@@ -78,7 +78,7 @@ func (g *StreamGroup) EachClaimable(fn func(id StreamID, p StreamPending) bool) 
 	if g.byTime == nil {
 		index := newOrdered[delivery, struct{}](compareDeliveries, &s.parts)
 		for _, d := range g.deliveries(func(*StreamPending) bool { return true }) {
-			index.set(d, struct{}{})
+			setOrdered(&index, d, struct{}{})
 		}
 		g.byTime = &index
 		if u != nil {
@@ -87,7 +87,7 @@ func (g *StreamGroup) EachClaimable(fn func(id StreamID, p StreamPending) bool) 
 		s.parts += claimIndexSize()
 	}
 	var deleted []delivery
-	g.byTime.each(func(d delivery, _ *struct{}) bool {
+	eachOrdered(g.byTime, func(d delivery, _ *struct{}) bool {
 		if s.Has(d.id) {
 			p, _, _ := g.Pending(d.id)
 			return fn(d.id, p)
@@ -110,7 +110,7 @@ func (g *StreamGroup) dropClaimIndex() {
 		if u := g.willChange(); u != nil {
 			u.retain(int(g.byTime.mem))
 		}
-		g.byTime.release()
+		releaseOrdered(g.byTime)
 		g.byTime = nil
 		g.stream.parts -= claimIndexSize()
 	}

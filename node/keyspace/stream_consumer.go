@@ -26,7 +26,7 @@ type StreamConsumer struct {
 
 // Consumer is the consumer of that name, nil when there is none.
 func (g *StreamGroup) Consumer(name []byte) *StreamConsumer {
-	if c := g.consumers.get(name); c != nil {
+	if c := getOrdered(&g.consumers, name); c != nil {
 		return *c
 	}
 	return nil
@@ -37,7 +37,7 @@ func (g *StreamGroup) Consumers() int { return g.consumers.n }
 
 // EachConsumer calls fn with every consumer in the order of their names.
 func (g *StreamGroup) EachConsumer(fn func(c *StreamConsumer) bool) {
-	g.consumers.each(func(_ []byte, c **StreamConsumer) bool { return fn(*c) })
+	eachOrdered(&g.consumers, func(_ []byte, c **StreamConsumer) bool { return fn(*c) })
 }
 
 // CreateConsumer makes a consumer that was seen at nowMs. It returns false when there
@@ -91,7 +91,7 @@ func (g *StreamGroup) DeleteConsumer(name []byte) (pending int, found bool) {
 		return true
 	})
 	removeOrdered(u, &g.consumers, name)
-	c.pending.release()
+	releaseOrdered(&c.pending)
 	s.parts -= g.own() + c.own()
 	g.numbers[c.number] = nil
 	g.free = append(g.free, c.number)
@@ -114,7 +114,7 @@ func (c *StreamConsumer) PendingLen() int { return c.pending.n }
 // EachPending calls fn with the IDs of what is pending for the consumer from from
 // on, in order until it returns false.
 func (c *StreamConsumer) EachPending(from StreamID, fn func(id StreamID) bool) {
-	c.pending.from(from, func(id StreamID, _ *struct{}) bool { return fn(id) })
+	eachOrderedFrom(&c.pending, from, func(id StreamID, _ *struct{}) bool { return fn(id) })
 }
 
 // Seen notes that the consumer tried to get entries, and Active that it got one, at

@@ -37,7 +37,7 @@ type StreamPending struct {
 
 // Group is the group of that name, nil when there is none.
 func (s *Stream) Group(name []byte) *StreamGroup {
-	if g := s.groups.get(name); g != nil {
+	if g := getOrdered(&s.groups, name); g != nil {
 		return *g
 	}
 	return nil
@@ -48,7 +48,7 @@ func (s *Stream) Groups() int { return s.groups.n }
 
 // EachGroup calls fn with every group in the order of their names.
 func (s *Stream) EachGroup(fn func(g *StreamGroup) bool) {
-	s.groups.each(func(_ []byte, g **StreamGroup) bool { return fn(*g) })
+	eachOrdered(&s.groups, func(_ []byte, g **StreamGroup) bool { return fn(*g) })
 }
 
 // CreateGroup makes a group that has read up to last, and read entries so far or
@@ -84,12 +84,12 @@ func (s *Stream) DestroyGroup(name []byte) bool {
 	u := s.willChange()
 	removeOrdered(u, &s.groups, name)
 	g.EachConsumer(func(c *StreamConsumer) bool {
-		c.pending.release()
+		releaseOrdered(&c.pending)
 		s.parts -= c.own()
 		return true
 	})
-	g.consumers.release()
-	g.pending.release()
+	releaseOrdered(&g.consumers)
+	releaseOrdered(&g.pending)
 	g.dropClaimIndex()
 	s.parts -= g.own()
 	s.reckon()
@@ -118,7 +118,7 @@ func (g *StreamGroup) PendingLen() int { return g.pending.n }
 // Pending is the pending entry of that ID and its consumer, which is nil for a released
 // entry; false when there is none.
 func (g *StreamGroup) Pending(id StreamID) (StreamPending, *StreamConsumer, bool) {
-	p := g.pending.get(id)
+	p := getOrdered(&g.pending, id)
 	if p == nil {
 		return StreamPending{}, nil, false
 	}
@@ -129,7 +129,7 @@ func (g *StreamGroup) Pending(id StreamID) (StreamPending, *StreamConsumer, bool
 // PendingFrom calls fn with the pending entries from from on, in order until it
 // returns false. The consumer of a released entry is nil.
 func (g *StreamGroup) PendingFrom(from StreamID, fn func(id StreamID, p StreamPending, c *StreamConsumer) bool) {
-	g.pending.from(from, func(id StreamID, p *StreamPending) bool {
+	eachOrderedFrom(&g.pending, from, func(id StreamID, p *StreamPending) bool {
 		entry, c := g.visible(p)
 		return fn(id, entry, c)
 	})
@@ -137,7 +137,7 @@ func (g *StreamGroup) PendingFrom(from StreamID, fn func(id StreamID, p StreamPe
 
 // LastPending is the highest ID of a pending entry, false when there is none.
 func (g *StreamGroup) LastPending() (StreamID, bool) {
-	id, _, ok := g.pending.last()
+	id, _, ok := lastOrdered(&g.pending)
 	return id, ok
 }
 
@@ -152,7 +152,7 @@ func (g *StreamGroup) put(id StreamID, p StreamPending) {
 	g.stream.undo().reserve(0)
 	g.pendingWillChange(id)
 	u := g.willChange()
-	old := g.pending.get(id)
+	old := getOrdered(&g.pending, id)
 	if old == nil || old.consumer != p.consumer {
 		if old != nil {
 			g.disown(id, old.consumer)
@@ -192,7 +192,7 @@ func (g *StreamGroup) remove(id StreamID) {
 	g.pendingWillChange(id)
 	u := g.willChange()
 	if g.byTime != nil {
-		removeOrdered(u, g.byTime, delivery{g.pending.get(id).Time, id})
+		removeOrdered(u, g.byTime, delivery{getOrdered(&g.pending, id).Time, id})
 	}
 	removeOrdered(u, &g.pending, id)
 }
@@ -200,7 +200,7 @@ func (g *StreamGroup) remove(id StreamID) {
 // Ack makes an entry pending no longer and reports whether it was.
 func (g *StreamGroup) Ack(id StreamID) bool {
 	g.stream.undo().reserve(0)
-	p := g.pending.get(id)
+	p := getOrdered(&g.pending, id)
 	if p == nil {
 		return false
 	}
@@ -224,6 +224,6 @@ func (g *StreamGroup) cloneTo(s *Stream) {
 		return true
 	})
 	for _, id := range g.Released() {
-		c.Release(id, g.pending.get(id).Count)
+		c.Release(id, getOrdered(&g.pending, id).Count)
 	}
 }

@@ -14,7 +14,7 @@ var ErrStreamBlock = errors.New("keyspace: bad stream block")
 // EachBlock calls fn with every block's ID and listpack, in order until it returns
 // false. An RDB file has them as they are.
 func (s *Stream) EachBlock(fn func(id StreamID, listpack []byte) bool) {
-	s.blocks.each(func(id StreamID, b *streamBlock) bool { return fn(id, s.readBlock(b)) })
+	eachOrdered(&s.blocks, func(id StreamID, b *streamBlock) bool { return fn(id, s.readBlock(b)) })
 }
 
 // AddBlock appends a block that comes from outside, and moves LastID on to its
@@ -33,7 +33,7 @@ func (s *Stream) AddBlock(id StreamID, list []byte) error {
 		return fmt.Errorf("%w: block %v: %w", ErrStreamBlock, id, err)
 	}
 	s.parts += int64(allocSize(cap(b)))
-	s.blocks.set(id, b)
+	setOrdered(&s.blocks, id, b)
 	s.lastID = check.last
 	live, _ := b.counts()
 	s.length += uint64(live)
@@ -46,7 +46,7 @@ func (s *Stream) AddBlock(id StreamID, list []byte) error {
 
 // lastMaster is where the last block begins.
 func (s *Stream) lastMaster() (last StreamID) {
-	s.blocks.downFrom(MaxStreamID, func(master StreamID, _ *streamBlock) bool {
+	eachOrderedDownFrom(&s.blocks, MaxStreamID, func(master StreamID, _ *streamBlock) bool {
 		last = master
 		return false
 	})

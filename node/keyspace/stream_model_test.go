@@ -55,7 +55,7 @@ func sameEntries(a, b []modelEntry) bool {
 // weighStream is the size of a stream counted anew.
 func weighStream(s *Stream) int64 {
 	mem := allocSize(int(unsafe.Sizeof(*s))) + allocSize(len(s.key)) + int(s.blocks.mem+s.groups.mem)
-	s.blocks.each(func(_ StreamID, b *streamBlock) bool {
+	eachOrdered(&s.blocks, func(_ StreamID, b *streamBlock) bool {
 		mem += allocSize(cap(*b))
 		return true
 	})
@@ -78,11 +78,11 @@ func weighProducers(ps *streamProducers) int64 {
 		return 0
 	}
 	mem := int64(allocSize(int(unsafe.Sizeof(*ps)))) + ps.byName.mem + ps.byAge.mem
-	ps.byName.each(func(_ []byte, p **producer) bool {
+	eachOrdered(&ps.byName, func(_ []byte, p **producer) bool {
 		mem += (*p).own() + (*p).byIID.mem + (*p).byAge.mem
 		return true
 	})
-	ps.byAge.each(func(r *producerRecord, _ *struct{}) bool {
+	eachOrdered(&ps.byAge, func(r *producerRecord, _ *struct{}) bool {
 		mem += r.own()
 		return true
 	})
@@ -344,7 +344,7 @@ func (x *streamMachine) trimBlocks(t *rapid.T) {
 		t.Fatalf("%+v removed %d of %d", trim, got, len(x.m.entries))
 	}
 	x.m.entries = slices.Clone(x.m.entries[got:])
-	if _, b, ok := x.s.blocks.first(); ok && (trim.ByID || len(x.m.entries) > int(trim.MaxLen)) {
+	if _, b, ok := firstOrdered(&x.s.blocks); ok && (trim.ByID || len(x.m.entries) > int(trim.MaxLen)) {
 		live, deleted := b.counts()
 		if allowed := allowed(int(live)) && (trim.Limit == 0 || got+int(live) <= int(trim.Limit)); allowed && deleted == 0 {
 			t.Fatalf("%+v removed %d and could remove %d more", trim, got, live)

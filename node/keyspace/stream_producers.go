@@ -139,7 +139,7 @@ func (s *Stream) SetProducerLimits(l ProducerLimits) (changed bool) {
 func (s *Stream) ForgetProducers() {
 	for ps := s.producers; ps != nil && ps.byAge.n > 0; {
 		s.undo().reserve(0)
-		r, _, _ := ps.byAge.last()
+		r, _, _ := lastOrdered(&ps.byAge)
 		s.forget(r)
 	}
 	s.reckon()
@@ -164,8 +164,8 @@ func (s *Stream) record(pid, iid []byte) *producerRecord {
 	if s.producers == nil {
 		return nil
 	}
-	if p := s.producers.byName.get(pid); p != nil {
-		if r := (*p).byIID.get(iid); r != nil {
+	if p := getOrdered(&s.producers.byName, pid); p != nil {
+		if r := getOrdered(&(*p).byIID, iid); r != nil {
 			return *r
 		}
 	}
@@ -191,7 +191,7 @@ func (s *Stream) Record(pid, iid []byte, id StreamID) {
 	}
 	ps := s.producersForWrite()
 	var p *producer
-	if known := ps.byName.get(pid); known != nil {
+	if known := getOrdered(&ps.byName, pid); known != nil {
 		p = *known
 	} else {
 		p = &producer{
@@ -209,7 +209,7 @@ func (s *Stream) Record(pid, iid []byte, id StreamID) {
 	putOrdered(u, &p.byIID, r.iid, r)
 	ps.stats.Added++
 	if int64(p.byAge.n) > ps.limits.Records {
-		oldest, _, _ := p.byAge.first()
+		oldest, _, _ := firstOrdered(&p.byAge)
 		s.forget(oldest)
 	}
 	s.reckon()
@@ -231,7 +231,7 @@ func (s *Stream) forget(r *producerRecord) {
 // ExpireRecords removes up to limit records that have expired by nowMs, the oldest first.
 func (s *Stream) ExpireRecords(nowMs uint64, limit int) {
 	for ps := s.producers; ps != nil && limit > 0; limit-- {
-		r, _, ok := ps.byAge.first()
+		r, _, ok := firstOrdered(&ps.byAge)
 		if !ok || !ps.expired(r, nowMs) {
 			break
 		}
@@ -247,12 +247,12 @@ func (s *Stream) Tracked(nowMs uint64) (producers, records int) {
 		return 0, 0
 	}
 	producers, records = ps.byName.n, ps.byAge.n
-	ps.byAge.each(func(r *producerRecord, _ *struct{}) bool {
+	eachOrdered(&ps.byAge, func(r *producerRecord, _ *struct{}) bool {
 		if !ps.expired(r, nowMs) {
 			return false
 		}
 		records--
-		if newest, _, _ := r.of.byAge.last(); newest == r {
+		if newest, _, _ := lastOrdered(&r.of.byAge); newest == r {
 			producers--
 		}
 		return true
@@ -266,9 +266,9 @@ func (s *Stream) EachRecord(fn func(pid, iid []byte, id StreamID, first int)) {
 	if s.producers == nil {
 		return
 	}
-	s.producers.byName.each(func(_ []byte, p **producer) bool {
+	eachOrdered(&s.producers.byName, func(_ []byte, p **producer) bool {
 		first := (*p).byAge.n
-		(*p).byAge.each(func(r *producerRecord, _ *struct{}) bool {
+		eachOrdered(&(*p).byAge, func(r *producerRecord, _ *struct{}) bool {
 			fn(r.of.name, r.iid, r.id, first)
 			first = 0
 			return true

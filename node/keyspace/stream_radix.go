@@ -41,7 +41,7 @@ func (s *Stream) RadixNodes() int {
 		before = common
 	}
 	first := true
-	s.blocks.each(func(id StreamID, _ *streamBlock) bool {
+	eachOrdered(&s.blocks, func(id StreamID, _ *streamBlock) bool {
 		if !first {
 			next(commonBytes(last, id))
 		}

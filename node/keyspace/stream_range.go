@@ -5,12 +5,12 @@ package keyspace
 func (s *Stream) Range(from, to StreamID, fn func(e *StreamEntry) bool) {
 	// The block that from would be in begins at or below it.
 	start := StreamID{}
-	s.blocks.downFrom(from, func(master StreamID, _ *streamBlock) bool {
+	eachOrderedDownFrom(&s.blocks, from, func(master StreamID, _ *streamBlock) bool {
 		start = master
 		return false
 	})
 	more := true
-	s.blocks.from(start, func(master StreamID, b *streamBlock) bool {
+	eachOrderedFrom(&s.blocks, start, func(master StreamID, b *streamBlock) bool {
 		if to.Less(master) {
 			return false
 		}
@@ -32,7 +32,7 @@ func (s *Stream) Range(from, to StreamID, fn func(e *StreamEntry) bool) {
 // RangeDown is Range from to down to from.
 func (s *Stream) RangeDown(to, from StreamID, fn func(e *StreamEntry) bool) {
 	more := true
-	s.blocks.downFrom(to, func(master StreamID, b *streamBlock) bool {
+	eachOrderedDownFrom(&s.blocks, to, func(master StreamID, b *streamBlock) bool {
 		r := s.readBlock(b).reader(master)
 		r.down(func(e *StreamEntry) bool {
 			switch {

@@ -15,7 +15,7 @@ func (s *Stream) ReadByAll() StreamID {
 // PendingInAny reports whether an entry is pending in some group.
 func (s *Stream) PendingInAny(id StreamID) (pending bool) {
 	s.EachGroup(func(g *StreamGroup) bool {
-		pending = g.pending.get(id) != nil
+		pending = getOrdered(&g.pending, id) != nil
 		return !pending
 	})
 	return pending
@@ -52,7 +52,7 @@ func (s *Stream) TrimAcked(t StreamTrim, allBlocks bool) (removed int64, gaps bo
 // trimEach trims entry by entry: those up to last of which goes says so.
 func (s *Stream) trimEach(t StreamTrim, last StreamID, allBlocks bool, goes func(StreamID) bool) (removed int64) {
 	var emptied []StreamID
-	s.blocks.each(func(master StreamID, block *streamBlock) bool {
+	eachOrdered(&s.blocks, func(master StreamID, block *streamBlock) bool {
 		s.openBlock(block)
 		live, _ := block.counts()
 		if last.Less(master) || !t.ByID && s.length <= t.MaxLen || t.Limit > 0 && removed+live > t.Limit {

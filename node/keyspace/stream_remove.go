@@ -5,7 +5,7 @@ package keyspace
 func (s *Stream) Delete(id StreamID) bool {
 	var master StreamID
 	var block *streamBlock
-	s.blocks.downFrom(id, func(m StreamID, b *streamBlock) bool {
+	eachOrderedDownFrom(&s.blocks, id, func(m StreamID, b *streamBlock) bool {
 		master, block = m, b
 		return false
 	})
@@ -74,7 +74,7 @@ type StreamTrim struct {
 // removes, and which entries by Limit, is as in Redis.
 func (s *Stream) Trim(t StreamTrim) (removed int64) {
 	for {
-		master, block, ok := s.blocks.first()
+		master, block, ok := firstOrdered(&s.blocks)
 		if !ok || !t.ByID && s.length <= t.MaxLen {
 			break
 		}

@@ -15,26 +15,26 @@ type orderedStep[K, V any] struct {
 	chunks, room uint32
 }
 
-// putOrdered is o.set with a step in u, which may be nil. See stack for why it is not a method.
+// putOrdered is setOrdered with a step in u, which may be nil.
 func putOrdered[K, V any](u *Undo, o *ordered[K, V], key K, val V) {
 	if u != nil {
-		if c, i, found := o.place(key); found {
+		if c, i, found := placeOrdered(o, key); found {
 			saveOrdered(u, o, c, i, 0)
 		} else {
 			saveOrdered(u, o, c, i, 1)
 		}
 	}
-	o.set(key, val)
+	setOrdered(o, key, val)
 }
 
 // removeOrdered deletes key and reports whether it was there. It records a step in u, which may be nil.
 func removeOrdered[K, V any](u *Undo, o *ordered[K, V], key K) bool {
-	c, i, found := o.place(key)
+	c, i, found := placeOrdered(o, key)
 	if found {
 		if u != nil {
 			saveOrdered(u, o, c, i, -1)
 		}
-		o.delAt(c, i)
+		deleteOrderedAt(o, c, i)
 	}
 	return found
 }
@@ -69,13 +69,13 @@ func (s orderedStep[K, V]) revert(*Undo) {
 	end := c + len(former) + len(o.chunks) - int(s.chunks)
 	items := s.revertItem(slices.Concat(o.chunks[c:end]...))
 	for _, chunk := range o.chunks[c:end] {
-		o.account(-chunkMem[K, V](cap(chunk)))
+		accountOrdered(o, -chunkMem[K, V](cap(chunk)))
 	}
 	for n := range former {
 		former[n], items = append(make([]orderedItem[K, V], 0, s.caps[n]), items[:s.lens[n]]...), items[s.lens[n]:]
-		o.account(chunkMem[K, V](cap(former[n])))
+		accountOrdered(o, chunkMem[K, V](cap(former[n])))
 	}
-	o.account(listMem(int(s.room)) - listMem(cap(o.chunks)))
+	accountOrdered(o, listMem(int(s.room))-listMem(cap(o.chunks)))
 	o.chunks = withCapacity(slices.Replace(o.chunks, c, end, former...), int(s.room))
 }
 

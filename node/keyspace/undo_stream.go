@@ -63,7 +63,7 @@ func (s *Stream) blockWillChange(master StreamID, b streamBlock) {
 }
 
 func (st blockStep) revert(*Undo) {
-	block := st.s.blocks.get(st.master)
+	block := getOrdered(&st.s.blocks, st.master)
 	b := *block
 	if head := len(b.head()); head != len(st.head) || cap(b) != st.room || large.Shared(b) {
 		b = large.Make(st.size, st.room)
@@ -89,7 +89,7 @@ func (s *Stream) markDeleted(master StreamID, b streamBlock, start int) {
 }
 
 func (st entryStep) revert(*Undo) {
-	block := st.s.blocks.get(st.master)
+	block := getOrdered(&st.s.blocks, st.master)
 	block.own()
 	(*block)[len(block.head())+st.offset] &^= entryDeleted
 }
