@@ -30,7 +30,7 @@ func dryRun(h handler) handler {
 }
 
 // writer returns the collection that takes a request's change.
-func (e *endpoint[S, In, Out]) writer(r *request) *store.Collection[S] {
+func (e *endpoint[S, In, Out]) writer(r *request) store.Resources[S] {
 	if r.dryRun {
 		return e.store.DryRun()
 	}

@@ -22,7 +22,7 @@ import (
 type endpoint[S, In, Out any] struct {
 	api   *API
 	kind  string
-	store *store.Collection[S]
+	store store.Resources[S]
 	name  func(*In) *string // where the name is
 	blank func() In         // what a request is put over
 	input func(*S) In       // what is stored, as it was asked for
@@ -37,7 +37,7 @@ type endpoint[S, In, Out any] struct {
 }
 
 // plain is an endpoint of a kind that is asked for, stored and shown alike.
-func plain[S any](a *API, kind string, c *store.Collection[S], name func(*S) *string) *endpoint[S, S, S] {
+func plain[S any](a *API, kind string, c store.Resources[S], name func(*S) *string) *endpoint[S, S, S] {
 	return &endpoint[S, S, S]{
 		api: a, kind: kind, store: c, name: name,
 		blank: func() (s S) { return s },

@@ -13,7 +13,7 @@ import (
 
 // DryRun returns a view whose Create, Update and Delete make all their checks and return their usual results, but
 // write nothing.
-func (c *Collection[S]) DryRun() *Collection[S] {
+func (c *Collection[S]) DryRun() Resources[S] {
 	view := *c
 	view.dryRun = true
 	return &view
@@ -27,7 +27,7 @@ type sideWrites struct {
 
 // With returns a view whose Update commits ops in the same transaction, and creates a version even if the spec is
 // unchanged. It fails with ErrBusy if a condition does not hold.
-func (c *Collection[S]) With(conditions []clientv3.Cmp, ops []clientv3.Op) *Collection[S] {
+func (c *Collection[S]) With(conditions []clientv3.Cmp, ops []clientv3.Op) Resources[S] {
 	view := *c
 	if len(ops) > 0 {
 		view.with = &sideWrites{conditions, ops}

@@ -18,17 +18,17 @@ func DecodeCluster(name string, value []byte) (*wire.Resource[spec.Cluster], err
 
 // ReadSnapshot reads one snapshot without opening the store, which would write to etcd. Error: ErrNotFound.
 func ReadSnapshot(ctx context.Context, etcd *clientv3.Client, name string) (*wire.Resource[spec.Snapshot], error) {
-	return (&Collection[spec.Snapshot]{s: &Store{etcd: etcd}, kind: snapshotKind()}).Get(ctx, name)
+	return Attach(etcd, Options{}).Snapshots.Get(ctx, name)
 }
 
 // ReadSnapshots is ReadSnapshot for all snapshots.
 func ReadSnapshots(ctx context.Context, etcd *clientv3.Client) ([]wire.Resource[spec.Snapshot], error) {
-	return (&Collection[spec.Snapshot]{s: &Store{etcd: etcd}, kind: snapshotKind()}).All(ctx)
+	return Attach(etcd, Options{}).Snapshots.All(ctx)
 }
 
 // ReadCluster is ReadSnapshot for a cluster.
 func ReadCluster(ctx context.Context, etcd *clientv3.Client, name string) (*wire.Resource[spec.Cluster], error) {
-	return (&Collection[spec.Cluster]{s: &Store{etcd: etcd}, kind: clusterKind()}).Get(ctx, name)
+	return Attach(etcd, Options{}).Clusters.Get(ctx, name)
 }
 
 // HasCluster reports whether a control plane has a cluster of this name, without opening the store.
@@ -42,5 +42,5 @@ func HasCluster(ctx context.Context, etcd *clientv3.Client, name string) (bool, 
 
 // PutCluster returns the operation that stores a cluster without validation, for a recovery.
 func PutCluster(r *wire.Resource[spec.Cluster]) clientv3.Op {
-	return (&Collection[spec.Cluster]{kind: clusterKind()}).put(r.Spec.Name, r)
+	return Attach(nil, Options{}).Clusters.put(r.Spec.Name, r)
 }

@@ -25,12 +25,12 @@ type Options struct {
 
 // Store is all of it.
 type Store struct {
-	Clusters        *Collection[spec.Cluster]
-	Users           *Collection[spec.User]
-	Issuers         *Collection[spec.Issuer]
-	ACLs            *Collection[spec.ACL]
-	ParameterGroups *Collection[spec.ParameterGroup]
-	Snapshots       *Collection[spec.Snapshot]
+	Clusters        Resources[spec.Cluster]
+	Users           Resources[spec.User]
+	Issuers         Resources[spec.Issuer]
+	ACLs            Resources[spec.ACL]
+	ParameterGroups Resources[spec.ParameterGroup]
+	Snapshots       Resources[spec.Snapshot]
 	Operations      *Operations
 	Events          *Events
 
