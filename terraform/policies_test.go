@@ -49,6 +49,11 @@ func applyStages(t *testing.T) map[string]applied {
 	b := newBench(t)
 	const file = "policies.tftest.hcl"
 	write(t, filepath.Join(b.dir, "aws/policies", file), readFile(t, "testdata", file))
+
+	// terraform test ends with a destroy, which the protected keys refuse.
+	for _, path := range []string{"aws/main.tf", "aws/modules/storage/main.tf"} {
+		write(t, filepath.Join(b.dir, path), strings.ReplaceAll(readFile(t, path), "prevent_destroy = true", "prevent_destroy = false"))
+	}
 	return b.testStages(t, "aws", "policies")
 }
 

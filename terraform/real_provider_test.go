@@ -88,7 +88,7 @@ func TestRealProviderAppliesExamples(t *testing.T) {
 	}
 }
 
-// The changes that this test allows are those that docs/operating/upgrading.md announces.
+// The changes that this test allows are those that docs/operating/upgrading.md and CHANGELOG.md announce.
 func TestRealProviderUpgradesInPlace(t *testing.T) {
 	t.Parallel()
 	const earlier = "fe63f3a"
@@ -99,15 +99,15 @@ func TestRealProviderUpgradesInPlace(t *testing.T) {
 	archive := filepath.Join(t.TempDir(), "modules.tar")
 	r.output("git", "-C", testenv.Root(t), "archive", "--output", archive, earlier+":terraform", "aws")
 	r.output("tar", "-C", r.bench.dir, "-xf", archive)
-	r.write("main.tf", strings.Replace(readFile(t, r.folder, "main.tf"), "backup_state = true", "", 1)) // not an input yet
 	r.terraform("init")
 	r.terraform("apply", "-auto-approve")
 
 	r.bench.copyTree(t)
-	r.write("state_override.tf", "module \"redoubt\" {\n  backup_state = false\n}\n")
 	r.terraform("init")
 	announced := []string{
 		"aws_s3_bucket_policy.policy",
+		"aws_launch_template.user_data", // the control plane's, for backup_state
+		"create terraform_data",         // where each etcd member is
 		"aws_launch_template.tag_specifications", "aws_autoscaling_group.launch_template", "aws_autoscaling_group.tag",
 		"aws_autoscaling_group.capacity_reservation_specification", // not configured; differs only in the JSON plan of an updated group
 	}

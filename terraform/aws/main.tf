@@ -75,6 +75,20 @@ module "storage" {
   hosts                   = { role_arn = local.hosts_role_arn, access_point_arn = local.access_point_arn }
 }
 
+# Refuses a plan that would delete or replace the multi-Region key: see ../README.md#encryption. The key itself has no
+# prevent_destroy, because aws-servers shares it and must remain destroyable.
+resource "terraform_data" "multi_region_key_in_use" {
+  for_each         = setsubtract([var.multi_region_key], ["off"])
+  triggers_replace = var.primary_key_arn
+
+  lifecycle {
+    prevent_destroy = true
+  }
+
+  # Until the key exists, a value that AWS has refused can be corrected.
+  depends_on = [module.storage]
+}
+
 module "isolation" {
   count             = var.isolation == "off" ? 0 : 1
   source            = "./modules/isolation"
@@ -220,20 +234,13 @@ module "control" {
   deletion_protection       = var.deletion_protection
   etcd_clusters             = { for name, etcd in var.additional_etcd_clusters : name => local.additional_etcd_endpoints[name] if etcd.register }
   oidc                      = var.oidc
-  backup_state              = coalesce(var.backup_state, var.multi_region_key != "off")
+  backup_state              = var.backup_state
   mirror_stores             = var.mirror_stores
   snapshot_import           = var.snapshot_import
   import_sources            = var.import_sources
   nodes                     = { security_group_id = module.hosts.security_group_id, ports = var.node_ports }
 
   prometheus_security_group_ids = var.prometheus_security_group_ids
-}
-
-check "backup_state" {
-  assert {
-    condition     = var.backup_state != null || var.multi_region_key != "off"
-    error_message = "If etcd is lost, all users, API tokens and CAs are lost with it. Set backup_state = true to keep a copy in the bucket, or false to accept that."
-  }
 }
 
 module "monitoring" {

@@ -418,7 +418,7 @@ variable "encryption" {
 }
 
 variable "cluster_keys" {
-  description = "Names of clusters that get their own KMS key. Removing a name deletes its key, which destroys the cluster's data."
+  description = "Names of clusters that get their own KMS key. Terraform refuses to delete such a key (terraform/README.md)."
   type        = set(string)
   default     = []
   validation {
@@ -476,7 +476,7 @@ variable "oidc" {
 }
 
 variable "multi_region_key" {
-  description = "A multi-Region KMS key for new clusters and the control plane, which mirrors need: off, primary (creates one) or replica (of primary_key_arn). Existing keys stay. Changing it afterwards deletes the key."
+  description = "A multi-Region KMS key for new clusters and the control plane, which mirrors need: off, primary (creates one) or replica (of primary_key_arn). Existing keys stay. Terraform refuses a later change, which would delete the key."
   type        = string
   default     = "off"
   validation {
@@ -496,7 +496,7 @@ variable "primary_key_arn" {
 }
 
 variable "backup_state" {
-  description = "Keep an encrypted copy of the control plane's users, tokens and CAs in the bucket and its mirrors (--backup-state). Recommended: without it, they are lost with etcd. If null, it is on with a multi_region_key, and otherwise off with a warning."
+  description = "Keep an encrypted copy of the control plane's users, tokens and CAs in the bucket and its mirrors (--backup-state). Without it, they are lost with etcd. If null, it is on with encryption."
   type        = bool
   default     = null
   validation {

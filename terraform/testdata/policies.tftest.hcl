@@ -35,6 +35,10 @@ run "hosts" {
     condition     = strcontains(module.control.files["/etc/redoubt/machine.env"], "REDOUBT_ETCD_AUTH=\"false\"")
     error_message = "Old hosts would be locked out of etcd."
   }
+  assert {
+    condition     = strcontains(module.control.files["/etc/redoubt/machine.env"], "REDOUBT_BACKUP_STATE=\"false\"")
+    error_message = "A new control plane would back up its state, although that is turned off."
+  }
 }
 
 run "on" {

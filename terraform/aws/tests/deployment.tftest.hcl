@@ -3,8 +3,6 @@ mock_provider "aws" {
 }
 
 variables {
-  backup_state = false
-
   redoubt_binary = {
     url    = "s3://shop-artifacts/redoubt/1.0.0/redoubt"
     sha256 = "0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcdef"
@@ -16,10 +14,10 @@ variables {
 }
 
 run "defaults" {
-  variables {
-    backup_state = null
+  assert {
+    condition     = contains(split("\n", module.control.files["/etc/redoubt/machine.env"]), "REDOUBT_BACKUP_STATE=\"true\"")
+    error_message = "Users, tokens and CAs would be lost with etcd."
   }
-  expect_failures = [check.backup_state]
   assert {
     condition     = output.etcd_sizing == { quota_bytes = 8589934592, data_size = 40, instance_type = "m7g.large" }
     error_message = "Existing deployments keep their etcd."
@@ -190,6 +188,7 @@ run "five_members_on_local_disks" {
 }
 
 run "existing_vpc_and_ca" {
+  state_key = "existing_vpc" # a deployment cannot move to other subnets
   variables {
     existing_vpc = {
       vpc_id     = "vpc-1"

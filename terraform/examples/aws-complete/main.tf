@@ -19,9 +19,6 @@ module "redoubt" {
 
   isolation = var.isolation
 
-  # Without it, users, API tokens and CAs are lost with etcd.
-  backup_state = true
-
   # Networks that may connect, such as a peered VPC or a VPN.
   client_cidrs = var.client_cidrs
 

@@ -27,8 +27,8 @@ module "launch" {
     REDOUBT_OIDC_FILE = local.oidc_file
     }, length(var.etcd_clusters) == 0 ? {} : {
     REDOUBT_ETCD_CLUSTER = join(",", [for name, urls in var.etcd_clusters : "${name}=${join(",", urls)}"]) # --etcd-cluster
-    }, !var.backup_state ? {} : {
-    REDOUBT_BACKUP_STATE = "true"
+    }, var.platform.encryption == null && var.backup_state != true ? {} : {
+    REDOUBT_BACKUP_STATE = tostring(var.backup_state != false)
     }, length(var.mirror_stores) == 0 ? {} : {
     REDOUBT_MIRROR_STORE = join(",", [for name, store in var.mirror_stores : "${name}=s3://${store.bucket}/${store.prefix}?region=${store.region}"])
   })

@@ -166,7 +166,7 @@ variable "etcd_clusters" {
 }
 
 variable "backup_state" {
-  description = "Keep an encrypted copy of the control plane's users, tokens and CAs in the bucket and its mirrors (--backup-state)."
+  description = "Keep an encrypted copy of the control plane's users, tokens and CAs in the bucket and its mirrors (--backup-state). If null, it is on with encryption."
   type        = bool
-  default     = false
+  default     = null
 }

@@ -75,6 +75,11 @@ resource "aws_kms_key" "cluster" {
   enable_key_rotation     = true
   deletion_window_in_days = 30
   tags                    = { Name = "${var.name}-${each.key}" }
+
+  # Snapshots need the key after their cluster is gone. Remove it from the state instead: see README.md.
+  lifecycle {
+    prevent_destroy = true
+  }
 }
 
 # A key of its own, because making an existing key multi-Region would replace it.
