@@ -52,9 +52,18 @@ func (s *Store) Server(ctx context.Context) (name string, err error) {
 // move them to where they cannot be read. It asks once: nodes need no right to, and many
 // services have no such rules, so a refusal is no outage.
 func (s *Store) HarmfulRules(ctx context.Context) (names []string, err error) {
+	return s.harmfulRules(ctx, s.prefix+bucketkeys.Shards, s.prefix+bucketkeys.Snapshots)
+}
+
+// HarmfulRulesBelow is HarmfulRules for an installation's folder, below which any name can become a cluster's.
+func (s *Store) HarmfulRulesBelow(ctx context.Context) (names []string, err error) {
+	return s.harmfulRules(ctx, s.prefix)
+}
+
+func (s *Store) harmfulRules(ctx context.Context, folders ...string) (names []string, err error) {
 	ctx, cancel := context.WithTimeout(ctx, s.timeout)
 	defer cancel()
-	names, err = s.backend.harmfulRules(ctx, []string{s.prefix + bucketkeys.Shards, s.prefix + bucketkeys.Snapshots})
+	names, err = s.backend.harmfulRules(ctx, folders)
 	return names, brief(err)
 }
 

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"sync"
+	"time"
 
 	"github.com/redoubtdb/redoubt/s3segments"
 )
@@ -37,6 +38,17 @@ func races(rounds, writers, size int) func(context.Context, *s3segments.Store) e
 	return func(ctx context.Context, s *s3segments.Store) (err error) {
 		for round := 0; round < rounds && err == nil; round++ {
 			err = race(ctx, s, fmt.Sprint(key, round), writers, size)
+		}
+		return err
+	}
+}
+
+// racesFor is races with small objects, which begins no further round after a time.
+func racesFor(limit time.Duration, rounds, writers int) func(context.Context, *s3segments.Store) error {
+	return func(ctx context.Context, s *s3segments.Store) (err error) {
+		began := time.Now()
+		for round := 0; round < rounds && err == nil && time.Since(began) < limit; round++ {
+			err = race(ctx, s, fmt.Sprint(key, round), writers, smallSize)
 		}
 		return err
 	}

@@ -10,6 +10,7 @@ import (
 	"errors"
 	"fmt"
 	"iter"
+	"slices"
 	"time"
 
 	"github.com/redoubtdb/redoubt/internal/storage/bucketkeys"
@@ -55,12 +56,14 @@ var All = append(Quick[:len(Quick):len(Quick)], []Check{
 	{"delete", "a deleted object is gone at once, and its key is free", "Clean-ups fail, and scrubs report false damage.", checkDelete},
 	{"late-delete", "a deletion that arrives late is refused", "A control plane that resumes after a long pause can delete a newer cluster's objects.", checkLateDelete},
 	{"clock", "responses and objects are dated by one clock", "Clean-ups can misjudge the age of objects.", checkClock},
-	{"many-races", "each of 50 races has one winner", "Two machines or regions can both take over.", races(50, 12, smallSize)},
+	{"many-races", "each of 50 races has one winner", "Two machines or regions can both take over.", races(manyRounds, manyWriters, smallSize)},
 	{"large-write", "an upload in parts is stored whole, with its metadata", "Snapshots and writes above 16 MiB fail.", checkLargeWrite},
 	{"large-conditional-write", "a conditional upload in parts does not replace an object", riskOfLarge, checkLargeCondition},
 	{"large-race", "one of several concurrent uploads in parts succeeds", riskOfLarge, races(1, 3, largeSize)},
 	{"pages", "over 1,000 objects can be listed and deleted", "A recovery can miss acknowledged writes.", checkPages},
 }...)
+
+const manyRounds, manyWriters = 50, 12
 
 const riskOfLarge = "A snapshot or segment above 16 MiB can be overwritten by another of the same name."
 
@@ -88,12 +91,43 @@ func Run(ctx context.Context, store *s3segments.Store, checks []Check) iter.Seq2
 func Verify(ctx context.Context, store *s3segments.Store) error {
 	for c, err := range Run(ctx, store, Quick) {
 		if IsViolation(err) {
-			return fmt.Errorf("%s fails the check %q: %w", store.URL(""), c.Name, err)
+			return failed(store, c, err)
 		} else if err != nil {
 			return err
 		}
 	}
 	return ctx.Err()
+}
+
+// raceTime bounds the many races of VerifyRest. On a store whose racing writers wait for a lock, they take ten minutes.
+const raceTime = 10 * time.Second
+
+// changeObjects are the checks that a bucket's policy may forbid. Redoubt works without overwrites and deletions.
+var changeObjects = []string{"overwrite", "delete", "late-delete", "pages"}
+
+// VerifyRest is Verify for the checks that All has after Quick.
+func VerifyRest(ctx context.Context, store *s3segments.Store) error {
+	checks := slices.Clone(All[len(Quick):])
+	i := slices.IndexFunc(checks, func(c Check) bool { return c.Name == "many-races" })
+	checks[i].run = racesFor(raceTime, manyRounds, manyWriters)
+
+	for c, err := range Run(ctx, store, checks) {
+		switch {
+		case err == nil:
+		case IsViolation(err):
+			return failed(store, c, err)
+		case errors.Is(err, ErrNoDelete):
+			return err
+		case s3segments.Unauthorized(err) && slices.Contains(changeObjects, c.Name):
+		default:
+			return fmt.Errorf("cannot run the check %q on %s: %w", c.Name, store.URL(""), err)
+		}
+	}
+	return ctx.Err()
+}
+
+func failed(store *s3segments.Store, c Check, violation error) error {
+	return fmt.Errorf("%s fails the check %q: %w", store.URL(""), c.Name, violation)
 }
 
 // CanCleanUp reports whether the store accepts a deletion, so that a run would leave nothing behind.

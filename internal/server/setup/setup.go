@@ -44,6 +44,8 @@ type Request struct {
 	Self          roster.Machine
 	Settings      home.Settings
 	Shared        home.Shared
+
+	QuickStoreCheck bool // for tests: Init runs only conformance.Quick
 }
 
 // Run makes the machine part of an installation, or updates its settings if it already is. It can be repeated after

@@ -26,6 +26,9 @@ const machineDir = "s"
 // machinePorts is the size of a machine's --ports, which is enough for the endpoints of four clusters.
 const machinePorts = 22
 
+// quickStoreCheck spares each --init the 100 MB of the whole check. Unlike a flag, earlier releases ignore it.
+const quickStoreCheck = "REDOUBT_QUICK_STORE_CHECK=true"
+
 // Machine is a `redoubt server`: a directory, a range of ports on 127.0.0.1 or a Host, and an installed program.
 type Machine struct {
 	*testenv.Process // nil before Start
@@ -44,7 +47,7 @@ func NewMachine(t testenv.TB, name, program string) *Machine {
 	t.Helper()
 	root := t.TempDir()
 	m := &Machine{t: t, Name: name, program: filepath.Join(root, "redoubt"), Dir: home.Dir(filepath.Join(root, machineDir)), Port: testenv.FreePorts(t, 7+machinePorts)}
-	m.env = []string{home.Env + "=" + string(m.Dir)}
+	m.env = []string{home.Env + "=" + string(m.Dir), quickStoreCheck}
 	m.Install(program)
 	return m
 }
@@ -70,7 +73,7 @@ func (n *Network) NewMachineOn(hw Hardware, name, program string) *Machine {
 func (n *Network) newMachine(h *Host, name, program string) *Machine {
 	n.t.Helper()
 	m := &Machine{t: n.t, Name: name, Host: h, program: filepath.Join(n.t.TempDir(), "redoubt"), Dir: home.Dir(filepath.Join(h.disk, machineDir))}
-	m.env = []string{home.Env + "=" + filepath.Join(n.mountPoint, machineDir)}
+	m.env = []string{home.Env + "=" + filepath.Join(n.mountPoint, machineDir), quickStoreCheck}
 	m.Install(program)
 	return m
 }

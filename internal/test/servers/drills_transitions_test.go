@@ -87,12 +87,12 @@ func TestHealthFindsMistakesInTheSetup(t *testing.T) {
 	s3 := stores.StartVersityGW(t)
 	target, err := url.Parse(s3.Endpoint)
 	must(t, err)
-	var removed atomic.Bool
+	var expires atomic.Bool
 	store := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		switch {
 		case !r.URL.Query().Has("lifecycle"):
 			httputil.NewSingleHostReverseProxy(target).ServeHTTP(w, r)
-		case removed.Load():
+		case !expires.Load():
 			refuseAsS3(w, http.StatusNotFound, "NoSuchLifecycleConfiguration")
 		default:
 			fmt.Fprint(w, "<LifecycleConfiguration><Rule><ID>tidy</ID><Status>Enabled</Status><Expiration><Days>7</Days></Expiration></Rule></LifecycleConfiguration>")
@@ -100,11 +100,12 @@ func TestHealthFindsMistakesInTheSetup(t *testing.T) {
 	}))
 	t.Cleanup(store.Close)
 	r := startRig(newMachine(t, "a", testenv.Redoubt(t)), s3, "--store-endpoint", store.URL)
+	expires.Store(true) // --init would refuse the rule
 	r.app = r.a.createShop("--num-replicas-per-shard", "0", "--node-memory", "256MiB")
 
 	d := runbooks.Await(t, r.a.Command, condition.BucketUnsafe)
 	contains(t, d.Seen.Message, "tidy")
-	d.Do("Remove the lifecycle rule", func() { removed.Store(true) })
+	d.Do("Remove the lifecycle rule", func() { expires.Store(false) })
 	d.Finish()
 
 	contains(t, r.a.Run(3, "doctor", "--quick", "--cluster", "shpo"), "not found")

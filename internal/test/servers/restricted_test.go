@@ -57,7 +57,7 @@ func TestRestrictedMachines(t *testing.T) {
 		all = append(all, m)
 	}
 	a, b, c := all[0], all[1], all[2]
-	a.Start("--init", "--store", aws.s3.URL("prod"), "--encryption-key", "awskms:"+aws.key).AwaitReady()
+	a.Start("--init", "--quick-store-check=false", "--store", aws.s3.URL("prod"), "--encryption-key", "awskms:"+aws.key).AwaitReady()
 	db := redis.NewClient(a.createShop("--num-replicas-per-shard", "0").options)
 	defer db.Close()
 	const values = 8

@@ -84,6 +84,8 @@ func (o *options) addFlags(set *pflag.FlagSet) {
 	set.StringVar(&o.Join, "join", "", "join the installation of the server at this host or host:port")
 	set.StringVar(&o.token, "token", "", "join token (rdj_...)")
 	set.BoolVar(&o.IgnoreClock, "ignore-clock", false, "with --init or --join: continue although this machine's clock differs from the bucket's or the other server's")
+	set.BoolVar(&o.QuickStoreCheck, "quick-store-check", false, "with --init: run only the checks of \"store check --quick\"")
+	set.Lookup("quick-store-check").Hidden = true // for tests
 	flags.AddSettings(set, o.conn.Fields(), "store", "store-endpoint", "store-path-style", "store-ca", "store-encryption", "store-kms-key", "region")
 	set.StringVar(&o.Key, "encryption-key", "", "with --init: the master key, as awskms:ARN or file:PATH (default: a new key file)")
 	set.StringVar(&o.Shared.EndpointAddress, "endpoint-address", "", "DNS name, floating IP or load balancer in front of all servers, through which clients reach clusters and the API (default: the address of one server)")

@@ -44,7 +44,7 @@ func newCheck() *cobra.Command {
 	conn.AddStoreFlags(set)
 	set.String(flags.Config, "", "YAML configuration file whose keys are flag names, such as a node's")
 	sources := flags.NewSources(set, flags.NodeNames()...)
-	quick, asJSON := set.Bool("quick", false, "run only the checks of \"server --init\" and \"doctor\", with about 40 requests"), output.AddJSONFlag(cmd)
+	quick, asJSON := set.Bool("quick", false, "run only the checks of \"doctor\", with about 40 requests"), output.AddJSONFlag(cmd)
 	cmd.PreRunE = func(cmd *cobra.Command, _ []string) error {
 		if err := sources.Fill(cmd); err != nil {
 			return err
