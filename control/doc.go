@@ -42,6 +42,7 @@
 //	unannounced-tokens/<id>      a --bootstrap token, until it is in the audit log
 //	deletions/<cluster>/...      objects that are being deleted (package backup)
 //	tasks/, claims/, last-task   snapshots that other control planes run (package control/internal/spread)
+//	founding                     store.Founding: the defaults that the installation began with
 //	state                        the record of the copy in object storage (package internal/control/controlstate)
 //	findings/<name>              what the leader has found wrong (package internal/health)
 //	ca/<cluster>                 the certificate authority of a cluster with TLS

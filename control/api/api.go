@@ -76,7 +76,9 @@ type Access struct {
 	Audit *audit.Log
 	// DefaultKMSKeyARN is given to new clusters that name no key.
 	DefaultKMSKeyARN string
-	// DefaultsVersion is given to new clusters that name none and have no source.
+	// OwnKMSKeyARN stands in for an empty DefaultKMSKeyARN if the installation has a store.Founding.
+	OwnKMSKeyARN string
+	// DefaultsVersion is given to new clusters that name none and have no source. 0 selects that of the store.Founding.
 	DefaultsVersion int
 	// FinalSnapshots gives a temporary snapshot to deletions that ask for the default.
 	FinalSnapshots bool

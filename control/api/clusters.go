@@ -53,8 +53,8 @@ func (a *API) clusters() *endpoint[spec.Cluster, spec.Cluster, spec.Cluster] {
 			return *c, err
 		}
 		a.warnOfMirrorConflict(r, was, c)
-		if was == nil && c.KMSKeyARN == "" {
-			c.KMSKeyARN = a.access.DefaultKMSKeyARN
+		if err := a.giveDefaultKey(r, was, c); err != nil {
+			return *c, err
 		}
 		if err := a.checkMasterKey(r, was, c); err != nil {
 			return *c, err

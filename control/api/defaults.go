@@ -24,6 +24,23 @@ func (r *request) omitsFalse() bool {
 	return r.given[spec.FieldEncryptSnapshots] == nil && (product == "terraform-provider-redoubt" || product == "redoubt")
 }
 
+// giveDefaultKey gives the installation's key to a new cluster that names none.
+func (a *API) giveDefaultKey(r *request, was, c *spec.Cluster) error {
+	if was != nil {
+		return nil
+	}
+	c.KMSKeyARN = cmp.Or(c.KMSKeyARN, a.access.DefaultKMSKeyARN)
+	if c.KMSKeyARN != "" || a.access.OwnKMSKeyARN == "" {
+		return nil
+	}
+
+	founding, err := a.store.Founding(r.Context())
+	if founding.Recorded() {
+		c.KMSKeyARN = a.access.OwnKMSKeyARN
+	}
+	return err
+}
+
 // settleDefaults completes a cluster whose key is settled. was is nil for a new one.
 func (a *API) settleDefaults(r *request, was, c *spec.Cluster) error {
 	if was == nil {
@@ -76,7 +93,11 @@ func (a *API) giveDefaults(r *request, c *spec.Cluster) error {
 	if err != nil {
 		return err
 	}
-	h := spec.Heritage{DefaultsVersion: cmp.Or(c.DefaultsVersion, a.access.DefaultsVersion)}
+	founding, err := a.store.Founding(r.Context())
+	if err != nil {
+		return err
+	}
+	h := spec.Heritage{DefaultsVersion: cmp.Or(c.DefaultsVersion, a.access.DefaultsVersion, founding.DefaultsVersion)}
 	if h.EncryptSnapshots = h.DefaultsVersion >= spec.DefaultsV2; source != nil {
 		h = source.Heritage()
 	}

@@ -57,3 +57,24 @@ func TestDefaultsOfClusters(t *testing.T) {
 	a = apitest.StartWith(t, api.Access{DefaultsVersion: spec.DefaultsV2})
 	expect("2 false", "", `POST clusters {"name":"keyless"`)
 }
+
+func TestFoundingGivesItsDefaultsAndTheControlPlanesKey(t *testing.T) {
+	a := apitest.StartWith(t, api.Access{OwnKMSKeyARN: "file:/own"})
+	expect := func(want, fields string) {
+		t.Helper()
+		body := caller{t, a, a.Tokens[wire.Admin]}.do(201, `POST clusters {`+fields+`,"node_memory":"64MiB","acl_name":"open-access"}`)
+		c := parsed[wire.Resource[spec.Cluster]](t, body).Spec
+		if got := fmt.Sprintf("%d %q %t", c.DefaultsVersion, c.KMSKeyARN, c.EncryptSnapshots); got != want {
+			t.Errorf("%s: got %s, want %s", fields, got, want)
+		}
+	}
+	expect(`0 "" false`, `"name":"earlier"`)
+
+	// A recovery writes the record under a running control plane.
+	if _, err := a.Etcd.Put(t.Context(), "/redoubt-control/founding", `{"defaults_version":2}`); err != nil {
+		t.Fatal(err)
+	}
+	expect(`2 "file:/own" true`, `"name":"new"`)
+	expect(`2 "file:/other" true`, `"name":"other","kms_key_arn":"file:/other"`)
+	expect(`1 "file:/own" false`, `"name":"first","defaults_version":1`)
+}

@@ -8,6 +8,7 @@
 //	events/<id>                                                     wire.Event as JSON
 //	imports/<cluster>                                               Import as JSON
 //	pins/<cluster>                                                  a pinned cluster's time of creation (pins.go)
+//	founding                                                        Founding as JSON
 //
 // The IDs of operations and events are version 7 UUIDs, which sort by time.
 //

@@ -185,8 +185,8 @@ var sections = []section{
 	{"Encryption at rest", []*Setting{
 		{Name: "encryption-key", Kind: list, Places: Node | DevFlag,
 			Help: "master key for the log, as awskms:ARN or file:PATH; during a rotation, list the new key and then the old one"},
-		{Name: "encrypt-snapshots", Kind: Switch, Default: "no", Places: Node | DevFlag,
-			Help: `also encrypt snapshots; other programs can read them only after "redoubt snapshot decrypt"`},
+		{Name: "encrypt-snapshots", Kind: Switch, DefaultNote: "yes with a master key; a managed cluster follows its spec", Places: Node | DevFlag,
+			Help: `encrypt snapshots as well as the log; other programs can read them only after "redoubt snapshot decrypt"`},
 	}},
 
 	{"Memory and eviction", []*Setting{

@@ -83,6 +83,8 @@ type Config struct {
 	// control plane's private keys and, the first one, of new clusters that name no other.
 	EncryptionKeys   []string `setting:"encryption-key"`
 	EncryptSnapshots bool     `setting:"encrypt-snapshots"` // of the first cluster
+	// PlainSnapshots keeps a key from implying EncryptSnapshots.
+	PlainSnapshots bool
 
 	// Passed on to the nodes; zero values take the nodes' defaults.
 	SegmentSize        int64         `setting:"segment-size"`
@@ -120,6 +122,9 @@ func (c *Config) check() error {
 	}
 	if err := c.checkPair(); err != nil {
 		return bad("%v", err)
+	}
+	if len(c.EncryptionKeys) > 0 && !c.PlainSnapshots { // a standby has its key by now
+		c.EncryptSnapshots = true
 	}
 	switch {
 	case c.Dir == "":

@@ -18,6 +18,7 @@ import (
 	"github.com/redoubtdb/redoubt/control/backup"
 	"github.com/redoubtdb/redoubt/control/plane"
 	"github.com/redoubtdb/redoubt/control/relay"
+	"github.com/redoubtdb/redoubt/control/store"
 	"github.com/redoubtdb/redoubt/control/token"
 	"github.com/redoubtdb/redoubt/control/wire"
 	"github.com/redoubtdb/redoubt/internal/base/bytesize"
@@ -160,6 +161,9 @@ func (d *Dev) childEnv() []string {
 }
 
 func (d *Dev) startPlane(ctx context.Context, env []string) error {
+	if _, err := store.Found(ctx, d.etcd.client); err != nil {
+		return fmt.Errorf("dev: control plane: %w", err)
+	}
 	p, err := plane.Open(ctx, plane.Config{
 		ID: "dev", Etcd: d.etcd.client, Reserved: []string{Cluster}, Logger: d.cfg.Logger, Metrics: d.registry,
 		Keys: d.keys.wrap, Access: api.Access{DefaultKMSKeyARN: d.keys.ofNewClusters(), Audit: d.audit},

@@ -47,7 +47,7 @@ func (s subject) reviewSnapshots(nodes []Node) {
 	}
 	if len(plain) > 0 {
 		s.add(condition.SnapshotsUnencrypted, warning,
-			"automatic snapshots of %s are stored in plain text: --encryption-key encrypts only the log, and --encrypt-snapshots is off on %s", s.part, strings.Join(plain, ", "))
+			"automatic snapshots of %s are stored in plain text: --encrypt-snapshots is off on %s", s.part, strings.Join(plain, ", "))
 	}
 }
 

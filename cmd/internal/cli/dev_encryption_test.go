@@ -55,7 +55,7 @@ func TestDevEncryptsWithAKeyFile(t *testing.T) {
 	dir := t.TempDir()
 	t.Chdir(filepath.Dir(key))
 	d := startDev(t, dev.Config{
-		Dir: dir, Import: []string{dump}, SegmentAge: 10 * time.Millisecond, EncryptionKeys: []string{"file:" + filepath.Base(key)}, EncryptSnapshots: true,
+		Dir: dir, Import: []string{dump}, SegmentAge: 10 * time.Millisecond, EncryptionKeys: []string{"file:" + filepath.Base(key)},
 	})
 	t.Chdir(dir) // commands find the key from anywhere
 	fillDev(t, d)
@@ -109,6 +109,7 @@ func TestDevEncryptsClustersWithKMS(t *testing.T) {
 	if err := l.primary("shop").Set(t.Context(), "k", "hello world", 0).Err(); err != nil {
 		t.Fatal(err)
 	}
+	l.cli("cluster", "snapshot", "create", "of-shop", "--cluster-name", "shop", "--wait")
 	l.cli("cluster", "delete", "with-tls", "--final-snapshot-name", "last", "--wait")
 	if code := l.proc.Terminate(testenv.Patience); code != 0 {
 		t.Fatalf("exit code %d\n%s", code, l.proc.Log())
@@ -142,7 +143,7 @@ func TestRunningNodesAreSavedWhenTheKeyIsGone(t *testing.T) {
 func TestDirectSnapshotIsEncryptedAsTheSpecSays(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	d := startDev(t, dev.Config{Dir: dir, EncryptionKeys: []string{keytest.File(t)}})
+	d := startDev(t, dev.Config{Dir: dir, EncryptionKeys: []string{keytest.File(t)}, PlainSnapshots: true})
 	fillDev(t, d)
 	etcd, err := clientv3.New(clientv3.Config{Endpoints: d.Endpoints().Etcd})
 	if err != nil {

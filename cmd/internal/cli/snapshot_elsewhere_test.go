@@ -21,7 +21,7 @@ func TestCopyIsVerifiedWithoutEtcd(t *testing.T) {
 	c, key := newClusterWithoutEtcd(t), keytest.File(t)
 	c.newEtcd(t)
 	aof := clitest.ConfFile(t, "*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$1\r\nv\r\n")
-	mustCLI(t, "snapshot", "import", aof, "--name", "monday", "--config", c.config, "--encryption-key", key, "--encrypt-snapshots")
+	mustCLI(t, "snapshot", "import", aof, "--name", "monday", "--config", c.config, "--encryption-key", key) // which implies --encrypt-snapshots
 	mustCLI(t, "snapshot", "copy", "monday", "--config", c.config, "--to", "s3://shop-redoubt/archive", "--to-endpoint", c.s3.URL(), "--to-path-style")
 	verify := []string{"snapshot", "verify", "monday", "--cluster", "shop", "--store", "s3://shop-redoubt/archive", "--store-endpoint", c.s3.URL(), "--store-path-style"}
 	for _, c := range []struct {

@@ -37,6 +37,7 @@ var (
 		assignedPrefix, clustersPrefix, snapshotsPrefix, tokensPrefix, newTokensPrefix, usersPrefix, etcdset.Prefix,
 		controlPrefix + "acls/", controlPrefix + "ca/", controlPrefix + "deletions/", controlPrefix + "draining/", controlPrefix + "endpoints/",
 		controlPrefix + "imports/", controlPrefix + "issuers/", controlPrefix + "operations/", controlPrefix + "parameter-groups/", controlPrefix + "restores/",
+		controlPrefix + "founding",
 	}
 	copiedOfCluster = []string{"acls/", "creating/", "export", "inherited", "parameters/", "users/", topologyKey}
 )

@@ -13,7 +13,7 @@ import (
 func (f *front) declineEncryption(r *http.Request) error {
 	const (
 		header = "X-Amz-Server-Side-Encryption"
-		advice = "this S3 endpoint cannot encrypt: omit --store-encryption, and use --encryption-key and --encrypt-snapshots"
+		advice = "this S3 endpoint cannot encrypt: omit --store-encryption, and use --encryption-key"
 	)
 	switch method := r.Header.Get(header); {
 	case strings.HasPrefix(method, "aws:kms") || r.Header.Get(header+"-Customer-Algorithm") != "":

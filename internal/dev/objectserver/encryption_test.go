@@ -45,7 +45,7 @@ func TestEncryptionIsNotClaimed(t *testing.T) {
 		Bucket: aws.String(testBucket), Key: aws.String("kms"), Body: strings.NewReader("v"),
 		ServerSideEncryption: types.ServerSideEncryptionAwsKms, SSEKMSKeyId: aws.String("key-1"),
 	})
-	if code(err) != "NotImplemented" || !strings.Contains(err.Error(), "--encrypt-snapshots") {
+	if code(err) != "NotImplemented" || !strings.Contains(err.Error(), "use --encryption-key") {
 		t.Errorf("with a key of KMS: %v", err)
 	}
 	_, err = c.PutObject(t.Context(), &s3.PutObjectInput{

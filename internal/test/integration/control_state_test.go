@@ -22,10 +22,12 @@ import (
 
 	"github.com/redoubtdb/redoubt/control/client"
 	"github.com/redoubtdb/redoubt/control/spec"
+	"github.com/redoubtdb/redoubt/control/store"
 	"github.com/redoubtdb/redoubt/control/token"
 	"github.com/redoubtdb/redoubt/control/wire"
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/control/controlstate"
+	"github.com/redoubtdb/redoubt/internal/crypto/keyring"
 	"github.com/redoubtdb/redoubt/internal/test/cluster"
 	"github.com/redoubtdb/redoubt/internal/test/keytest"
 	"github.com/redoubtdb/redoubt/internal/test/stores"
@@ -33,7 +35,7 @@ import (
 	"github.com/redoubtdb/redoubt/s3segments"
 )
 
-// backedUp is an installation with --backup-state.
+// backedUp is a new installation with a master key, which implies --backup-state and encrypts its clusters.
 type backedUp struct {
 	*hosts
 	plane     *cluster.Control
@@ -41,16 +43,17 @@ type backedUp struct {
 	token     wire.Secret
 	state     *controlstate.Backup
 	emptyEtcd string
+	key       string
 }
 
 const backedUpPassword = "only-for-this-test"
 
 func startBackedUp(t *testing.T, agents int, args ...string) *backedUp {
 	key, etcd := keytest.File(t), stores.StartEtcd(t, 1, stores.EtcdOptions{})
-	b := &backedUp{hosts: &hosts{etcd: etcd}}
+	b := &backedUp{hosts: &hosts{etcd: etcd}, key: key}
 	b.whileEtcdIsDown(func() { b.emptyEtcd = etcd.SaveData() })
 	b.hosts = startHostsOn(t, etcd, nil, agents, map[string]string{"segment-age": "1s", "lease-ttl": shortTTL}, "--encryption-key", key)
-	b.plane = b.control("control", append(args, "--backup-state", "--encryption-key", key)...)
+	b.plane = b.control("control", append(args, "--encryption-key", key)...)
 	b.api, b.token = b.client(b.plane, wire.Admin)
 	var err error
 	b.state, err = controlstate.Open(t.Context(), controlstate.Config{Etcd: b.etcd.Client(t), Keys: keytest.Open(t, key), Store: s3segments.Config{
@@ -161,8 +164,12 @@ func (b *backedUp) recoverMain() {
 	_, err := b.state.Restore(t.Context())
 	must(t, err)
 	b.wantHalted(b.api)
-	b.command("recover")
+	b.command("recover", "--encryption-key", b.key)
 	must(t, b.state.Finish(t.Context()))
+	founding, err := store.Attach(b.etcd.Client(t), store.Options{}).Founding(t.Context())
+	if err != nil || founding.DefaultsVersion != spec.NewestDefaults {
+		t.Errorf("the recovered installation has the defaults %+v, %v", founding, err)
+	}
 	testenv.Eventually(t, 3*time.Minute, "the recovered cluster", func(context.Context) error {
 		if s := clusterStatus(t, b.api, "main"); s.Status != spec.Available {
 			return fmt.Errorf("%s %v", s.Reason, s.PendingChanges)
@@ -205,6 +212,9 @@ func TestInstallationReturnsFromTheBucket(t *testing.T) {
 	made, err := b.api.Snapshots.Create(t.Context(), spec.Snapshot{Name: "first", ClusterName: "main"})
 	must(t, err)
 	await(t, b.api, made.Operation, nil)
+	if file, err := os.ReadFile(b.s3.ObjectPath("redoubt/main/snapshots/first/0000.rdb")); !strings.HasPrefix(string(file), keyring.FileMagic) {
+		t.Errorf("the snapshot is not encrypted: %.20q, %v", file, err)
+	}
 	before, pids := b.resources(), b.nodePIDs()
 
 	b.whileEtcdIsDown(func() { b.etcd.PutBack(b.emptyEtcd) })

@@ -108,7 +108,7 @@ func (c *testCluster) verify(ws *writers) {
 func TestNothingIsStoredInPlainText(t *testing.T) {
 	t.Parallel()
 	key := keytest.File(t)
-	flags := append([]string{keyFlag, key, "--encrypt-snapshots"}, sealSoon...)
+	flags := append([]string{keyFlag, key}, sealSoon...)
 	c := startCluster(t, 1, cluster.NodeOptions{Flags: flags}, cluster.NoEncryption)
 	first := c.writeSecret()
 	c.Run("snapshot", "create", "--name", "s", keyFlag, key, "--temp-dir", t.TempDir()) // encrypted, as the nodes' are
@@ -203,7 +203,7 @@ func TestEncryptionBeginsAndKeysRotateUnderLoad(t *testing.T) {
 	}
 	c.Run("wal", "verify", keyFlag, new)
 
-	c.Run("snapshot", "create", "--name", "s", keyFlag, new)
+	c.Run("snapshot", "create", "--name", "s", keyFlag, new, "--encrypt-snapshots=false")
 	c.stockRedis("s")
 	c.Run("snapshot", "gc", "--log-retention", "0", "--keep-snapshots", "1", "--delete-named")
 	if found := filesWith(t, plain); slices.ContainsFunc(found, func(path string) bool { return strings.HasSuffix(path, ".seg") }) {

@@ -246,7 +246,8 @@ func restart(p *testenv.Process, args ...[]string) {
 func (g *guarded) goOver() {
 	g.arn = g.kms.NewKey()
 	key := []string{"--encryption-key", "awskms:" + g.arn}
-	restart(g.plane.Process, g.plane.Args, g.issuer, key, []string{"--etcd-auth", "--ca-overlap", "1s"})
+	// Without a default key, a later step can ask for a cluster that has none.
+	restart(g.plane.Process, g.plane.Args, g.issuer, key, []string{"--etcd-auth", "--ca-overlap", "1s", "--default-kms-key-arn="})
 	g.logs(g.plane.Process, "host host-a needs an agent")
 	g.until("the authority's key to be wrapped", func(context.Context) bool { return g.plainKeys("ca/") == 0 })
 	if g.plainKeys("assigned/") == 0 || g.plainKeys("endpoints/") == 0 {

@@ -141,7 +141,7 @@ func (c *testCluster) metadata(t *testing.T, key string) map[string]string {
 func TestSnapshot(t *testing.T) {
 	testenv.Exhaustive(t)
 	t.Parallel()
-	c := startCluster(t, 2, cluster.NodeOptions{Flags: []string{"--segment-size", "128KiB", "--segment-age", "1s"}})
+	c := startCluster(t, 2, cluster.NodeOptions{Flags: []string{"--segment-size", "128KiB", "--segment-age", "1s", "--encrypt-snapshots=false"}})
 	primary := c.Primary()
 	c.fill(primary.Addr)
 	ws := c.startWriters(4)

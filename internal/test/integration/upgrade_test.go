@@ -52,7 +52,7 @@ func (l *life) restarts() {
 			return err
 		}
 	}
-	maxmemory := func(mib int) string { return strconv.Itoa(mib << 20 / 100 * 70) }
+	maxmemory := func(mib int) string { return strconv.Itoa((mib - 100) << 20 / 100 * 70) } // by version 2 of the defaults
 	l.everywhere("the memory from before", "writer", writerPassword, is("maxmemory", maxmemory(l.want.Memory)))
 	l.rolls(func() { l.apply(func(s *lifeSpec) { s.Memory = 320 }) })
 	l.everywhere("the new memory", "writer", writerPassword, is("maxmemory", maxmemory(320)))

@@ -36,8 +36,9 @@ func compileJobs(jobs []job, imports map[string][]string) []job {
 	return steps
 }
 
-// programBuilds returns the programs that the tier's tests start.
-func programBuilds(t tier) []testenv.Build {
+// programJobs returns the steps that build the programs that the tier's tests start. A test that asks
+// package testenv for one of them then finds it up to date.
+func programJobs(t tier) []job {
 	if t == quick {
 		return nil
 	}
@@ -52,13 +53,8 @@ func programBuilds(t tier) []testenv.Build {
 			testenv.Build{Program: "redoubt", Tags: []string{"nextlevel"}},
 		)
 	}
-	return builds
-}
-
-// programJobs returns the steps that build those programs, and the previous release.
-func programJobs(t tier) []job {
 	var steps []job
-	for _, b := range programBuilds(t) {
+	for _, b := range builds {
 		steps = append(steps, buildJob("build "+b.Path(), b.Race, b.Args()...))
 	}
 	if !t.basic() {

@@ -159,9 +159,18 @@ func (o *nodeOptions) config(cmd *cobra.Command) (cfg node.Config, err error) {
 		return cfg, usage.Errorf(cmd, "%w", err)
 	}
 	cfg.Cluster, cfg.Directives = o.conn.Cluster, o.redis.Directives
-	cfg.EncryptionKeys, cfg.EncryptSnapshots = o.encryption.Specs, o.encryption.Snapshots
+	cfg.EncryptionKeys, cfg.EncryptSnapshots = o.encryption.Specs, o.encryptsSnapshots(cmd.Flags())
 	cfg.Snapshots, err = o.snapshots.Config()
 	return cfg, err
+}
+
+// encryptsSnapshots lets a master key imply encrypt-snapshots. That does not hold for a managed node, because control
+// planes omit the setting if the cluster's spec has it off.
+func (o *nodeOptions) encryptsSnapshots(set *pflag.FlagSet) bool {
+	if set.Changed("encrypt-snapshots") || o.cfg.ManagedParameters {
+		return o.encryption.Snapshots
+	}
+	return len(o.encryption.Specs) > 0
 }
 
 func runNode(cmd *cobra.Command, o *nodeOptions) (err error) {

@@ -27,8 +27,8 @@ type accessOptions struct {
 }
 
 func (o *accessOptions) addFlags(set *pflag.FlagSet) {
-	set.StringVar(&o.DefaultKMSKeyARN, "default-kms-key-arn", "", "kms_key_arn for new clusters that do not set one (default: their logs are not encrypted)")
-	set.IntVar(&o.DefaultsVersion, "defaults-version", 0, "defaults_version for new clusters that neither set nor inherit one (default 1)")
+	set.StringVar(&o.DefaultKMSKeyARN, "default-kms-key-arn", "", "kms_key_arn for new clusters that do not set one (default: --encryption-key in a new installation, and otherwise none)")
+	set.IntVar(&o.DefaultsVersion, "defaults-version", 0, "defaults_version for new clusters that neither set nor inherit one; a new installation gives 2 instead (default 1)")
 	set.BoolVar(&o.FinalSnapshots, "final-snapshots", false, "let \"redoubt cluster delete\" keep a final snapshot for a day by default")
 	set.StringVar(&o.oidcFile, "oidc-file", "", "YAML file with the OpenID Connect identities that may use the API")
 	set.StringSliceVar(&o.proxies, "trusted-proxies", nil, "addresses or networks of HTTP proxies whose X-Forwarded-For header is trusted, such as 10.0.0.0/24")

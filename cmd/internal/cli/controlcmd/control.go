@@ -87,6 +87,11 @@ It is replaced if it does not cover the --listen address or one of --tls-names.
 The web console is at /console/. Everything except the console's static files and the
 health checks requires a token. Create the first with "redoubt token create --bootstrap".
 
+An etcd on which no control plane has run becomes a new installation, and keeps the
+defaults of "redoubt server": clusters get the newest defaults_version, and
+--encryption-key also encrypts them and a copy of the control plane's state in the
+bucket. Every host then needs that key.
+
 You can also set every flag as an environment variable (--listen as REDOUBT_LISTEN) or
 under its name in a YAML file (--config).
 
@@ -145,7 +150,7 @@ func (o *options) addFlags(set *pflag.FlagSet) {
 	set.StringVar(&o.tempDir, "temp-dir", "", "directory that holds snapshot files until they are uploaded (default: the system's temporary directory)")
 	set.StringVar(&o.serverDir, "clock-witnesses", "", "set by \"redoubt server\": its directory, which names the machines and the bucket that the clock is compared with")
 	o.trust.addFlags(set)
-	set.BoolVar(&o.state.enabled, "backup-state", false, "keep an encrypted copy of resources, users, tokens and CAs in --store, for \"redoubt recover --all\"; needs --encryption-key")
+	set.BoolVar(&o.state.enabled, "backup-state", false, "keep an encrypted copy of resources, users, tokens and CAs in --store, for \"redoubt recover --all\"; needs --encryption-key (default: on in a new installation that has one)")
 	o.metrics.AddFlags(set, "address for /metrics and /healthz")
 	set.StringVar(&o.logLevel, "log-level", "info", "log level: debug, info, warn or error")
 	set.StringVar(&o.logFormat, "log-format", "text", "log format: text or json")
@@ -213,6 +218,9 @@ func runControl(cmd *cobra.Command, o *options) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, o.access.Audit.Close()) }()
+	if err := o.found(ctx, cmd.Flags(), cli); err != nil {
+		return exit.IgnoreCanceled(ctx, err)
+	}
 	release, err := o.state.open(ctx, cli, o.store(log), o.trust.wrap.Specs)
 	if err != nil {
 		return err
@@ -285,7 +293,7 @@ func (o *options) open(ctx context.Context, cli *clientv3.Client, log *slog.Logg
 	if err != nil {
 		return nil, fmt.Errorf("find this program: %w", err)
 	}
-	octx, cancel := context.WithTimeoutCause(ctx, connect.ReachTimeout, fmt.Errorf("etcd did not respond within %v", connect.ReachTimeout))
+	octx, cancel := withReachTimeout(ctx)
 	defer cancel()
 	return plane.Open(octx, plane.Config{
 		ID: o.id, Etcd: cli, TTL: o.leaderTTL, Logger: log, Metrics: registry, Access: o.access.Access,

@@ -73,10 +73,10 @@ moment across all shards. The copy is standalone unless you pass --shards.
 and encryption key it takes. Pass the same --config, if any. Ports are chosen as with
 --from-dir. Both directories remember the pair; see "redoubt switchover".
 
---encryption-key encrypts the log, the control plane's private keys, and the logs of new
-clusters that name no other key. Pass it at every start; commands that are given the
-directory find it themselves. The S3 endpoint encrypts nothing, so snapshots are plain
-RDB files without --encrypt-snapshots (further clusters have their own such setting).
+--encryption-key encrypts the log and the snapshots, the control plane's private keys,
+and new clusters that name no other key. Pass it at every start; commands that are given
+the directory find it themselves. With --encrypt-snapshots=false, the first cluster's
+snapshots are plain RDB files (further clusters have their own such setting).
 
 --shards or --cluster-enabled starts in cluster mode. --port then reaches some node, as
 the address for cluster clients, and the nodes take the next free ports. Each node is a
@@ -99,7 +99,7 @@ const devExample = `  redoubt dev
   redoubt dev --config redis.conf --port 7000 --from redis://127.0.0.1:6379 --switch
   redoubt dev --dir ./restored --port 7000 --from-dir ./redoubt-data --at -10m
   redoubt dev --dir ./standby --port 7000 --standby-of ./redoubt-data
-  redoubt dev --encryption-key file:$HOME/redoubt.key --encrypt-snapshots
+  redoubt dev --encryption-key file:$HOME/redoubt.key
   redoubt dev --tls --tls-port 7443
   redoubt dev --replicas 2 --primary-port 7000 --reader-port 7001
   redoubt dev --segment-age 1s --log-level info`
@@ -191,6 +191,7 @@ func New() *cobra.Command {
 			c.ReaderPort = defaultPort(f, "reader-port", c.ReaderPort, c.Bind, 6401)
 			c.Defaulted = slices.DeleteFunc([]string{"primary-port", "reader-port"}, f.Changed)
 		}
+		c.PlainSnapshots = f.Changed("encrypt-snapshots") && !c.EncryptSnapshots
 		c.Metrics, c.Control = c.MetricsPort != 0, c.APIPort != 0
 		if c.FirstNodePort, c.LastNodePort, err = flags.PortRange(o.nodePorts); err != nil {
 			return usage.Errorf(cmd, "--node-ports: %w", err)

@@ -90,7 +90,7 @@ In another terminal:
 		printAPI(w, e.API, flags.DirArg(c.Dir))
 	}
 	if len(e.EncryptionKey) > 0 && !e.EncryptSnapshots {
-		fmt.Fprint(w, "\nThe log is encrypted, snapshots are not: --encrypt-snapshots encrypts them.\n")
+		fmt.Fprint(w, "\nThe log is encrypted, but snapshots are not, because of --encrypt-snapshots=false.\n")
 	}
 	fmt.Fprint(w, "\nCtrl-C stops it; nothing that was acknowledged is lost, not even by kill -9.\n")
 	if ip := net.ParseIP(c.Bind); e.PasswordFile == "" && c.Settings.Directives == nil && ip != nil && !ip.IsLoopback() {

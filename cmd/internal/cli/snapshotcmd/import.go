@@ -1,6 +1,7 @@
 package snapshotcmd
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"time"
@@ -108,7 +109,7 @@ To seed a "redoubt dev" from a file, use "redoubt dev --import FILE.rdb".
 				return err
 			}
 		}
-		if err := adoptServerEncryption(s); err != nil {
+		if err := adoptEncryption(cmd.Context(), s); err != nil {
 			return err
 		}
 		began := time.Now()
@@ -129,11 +130,15 @@ To seed a "redoubt dev" from a file, use "redoubt dev --import FILE.rdb".
 	return cmd
 }
 
-// adoptServerEncryption encrypts the snapshot if the server's installation does that for a new cluster.
-func adoptServerEncryption(s *target.Session) error {
-	if !s.OnServer || s.Sources.From["encrypt-snapshots"] != flags.FromDefault || s.Master == nil {
+// adoptEncryption encrypts the snapshot if the new cluster's own will be. On a server, the installation's defaults decide that.
+func adoptEncryption(ctx context.Context, s *target.Session) error {
+	if s.Sources.From["encrypt-snapshots"] != flags.FromDefault || s.Master == nil {
 		return nil
 	}
+	if !s.OnServer {
+		return s.AdoptNodeEncryption(ctx)
+	}
+
 	state, err := home.Find().Load()
 	if err != nil {
 		return err

@@ -141,9 +141,10 @@ func (s *Session) RepoOptions(may func(context.Context) error) snapshot.Options 
 }
 
 // AdoptNodeEncryption makes the session's snapshots encrypted if those of the shard's nodes are: a forgotten flag must
-// not put the data into a bucket that is not trusted.
+// not put the data into a bucket that is not trusted. Without a node or a spec to follow, a master key implies encryption.
 func (s *Session) AdoptNodeEncryption(ctx context.Context) error {
-	if s.Sources.From["encrypt-snapshots"] == flags.FromFlag {
+	from := s.Sources.From["encrypt-snapshots"]
+	if from == flags.FromFlag {
 		return nil
 	}
 	nodes, err := s.Fence().Nodes(ctx)
@@ -159,6 +160,8 @@ func (s *Session) AdoptNodeEncryption(ctx context.Context) error {
 		s.Encryption.Snapshots = c.Spec.EncryptSnapshots
 	case !errors.Is(err, store.ErrNotFound) && !errors.Is(err, rpctypes.ErrPermissionDenied):
 		return err
+	case from == flags.FromDefault && !slices.ContainsFunc(nodes, func(n etcdfence.NodeInfo) bool { return n.Shard == s.Shard }):
+		s.Encryption.Snapshots = s.Master != nil
 	}
 	return nil
 }
