@@ -129,6 +129,12 @@ type KeyGuard interface {
 	MayReadAnyKey(*Ctx) bool
 }
 
+// KeyTracker is a Session whose client may cache replies.
+type KeyTracker interface {
+	// TrackKey notes that the reply depends on a key that is not among the arguments.
+	TrackKey(key []byte)
+}
+
 func (c *Ctx) mayReadAnyKey() bool {
 	g, guarded := c.Session.(KeyGuard)
 	return !guarded || g.MayReadAnyKey(c)

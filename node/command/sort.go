@@ -65,8 +65,9 @@ type sorting struct {
 	desc, alpha  bool
 	start, count int64 // LIMIT; a negative count is all
 
-	common int    // bytes at the start of the alphabetical weights that are the same in all
-	key    []byte // the last one that a pattern has named
+	common  int        // bytes at the start of the alphabetical weights that are the same in all
+	key     []byte     // the last one that a pattern has named
+	tracker KeyTracker // of the keys that patterns name; nil: the reply is not cached
 	*sortMemory
 }
 
@@ -175,6 +176,9 @@ func sortCommand(c *Ctx, mayStore bool) {
 	var s sorting
 	if !s.parse(c, mayStore) {
 		return
+	}
+	if !mayStore {
+		s.tracker, _ = c.Session.(KeyTracker)
 	}
 	ref, found := c.LookupRead(c.Args[1])
 	if found && !sortable(ref.Type()) {
@@ -486,6 +490,9 @@ func (s *sorting) byPattern(c *Ctx, pattern, element []byte) ([]byte, bool) {
 	s.key = large.Append(s.key, element)
 	s.key = append(s.key, name[star+1:]...)
 	ref, found := c.LookupRead(s.key)
+	if s.tracker != nil {
+		s.tracker.TrackKey(s.key)
+	}
 	switch {
 	case !found:
 		return nil, false

@@ -40,6 +40,9 @@ func (s *Session) reader() *Session {
 	return s
 }
 
+// TrackKey implements command.KeyTracker.
+func (s *Session) TrackKey(key []byte) { s.e.Tracker.RecordKey(s.reader().tracking, key) }
+
 // trackingClient implements tracking.Client.
 type trackingClient struct{ recipient }
 

@@ -45,3 +45,32 @@ func invalidations(l *listener) string {
 	pushes := slices.DeleteFunc(l.told, func(told string) bool { return told == "owed" })
 	return strings.ReplaceAll(strings.Join(pushes, "; "), ">2 $10 invalidate ", "")
 }
+
+func TestSortTracksTheKeysOfItsPatterns(t *testing.T) {
+	e, _, admin := primary()
+	do(t, admin, "RPUSH ids 1 2")
+	do(t, admin, "MSET weight:1 1 weight:2 2")
+	do(t, admin, "ACL SETUSER shop on nopass +@all ~ids")
+	cache, restricted := &listener{}, &listener{}
+	s := e.NewSession(2, engine.Peer{}, cache)
+	batch(t, e, s, "HELLO 3", "CLIENT TRACKING ON")
+	const sort = "SORT_RO ids BY weight:* GET user:*->name"
+	batch(t, e, e.NewSession(3, engine.Peer{}, restricted), "HELLO 3 AUTH shop x", "CLIENT TRACKING ON", sort)
+
+	for _, c := range []struct{ read, write, want string }{
+		{sort, "SET weight:1 3", "*1 $8 weight:1"},
+		{sort, "HSET user:2 name bob", "*1 $6 user:2"}, // it did not exist
+		{"EVAL_RO return(redis.call('SORT_RO','ids','GET','name:*')) 0", "SET name:1 ann", "*1 $6 name:1"},
+		{"SORT ids GET city:*", "SET city:1 bern", ""}, // a write is not cached
+	} {
+		batch(t, e, s, c.read)
+		cache.told = nil
+		do(t, admin, c.write)
+		if got := invalidations(cache); got != c.want {
+			t.Errorf("%s, then %s: invalidated %q, want %q", c.read, c.write, got, c.want)
+		}
+	}
+	if got := invalidations(restricted); got != "" {
+		t.Errorf("a user that may not read those keys was told %q", got)
+	}
+}

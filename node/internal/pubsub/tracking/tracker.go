@@ -156,6 +156,13 @@ func (t *Tracker) RecordRead(s *State, cmd *command.Command, args [][]byte) {
 	t.evict()
 }
 
+// RecordKey records a key that a reading command has found through its data. RecordRead follows for that command.
+func (t *Tracker) RecordKey(s *State, key []byte) {
+	if s.tracksReads() {
+		t.table.Read(s.client.ID(), key)
+	}
+}
+
 // Changed invalidates a key that the current client, if there is one, has changed.
 func (t *Tracker) Changed(key []byte) {
 	if t.Active() {
