@@ -57,14 +57,10 @@ func (a *attempt) chooseBrake(conn *wire.Conn, in wire.Info) (b brake, err error
 	default:
 		var r respreply.Reply
 		r, err = conn.Do("CONFIG", "GET", "min-replicas-*")
-		if err == nil && r.Field("min-replicas-max-lag").Int() == 0 {
+		if err == nil && r.Field(maxLag).Int() == 0 {
 			return b, fmt.Errorf("%w: before Redis 6.2, the importer stops writes with %s, which min-replicas-max-lag 0 disables: %s", ErrSwitch, minReplicas, stopWriters)
 		}
-		before := r.Field(minReplicas).String()
-		if before == tooManyReplicas { // left by an importer that was killed
-			before = "0"
-		}
-		b = brake{byReplicas, []string{"CONFIG", "SET", minReplicas, before}}
+		b = brake{byReplicas, resetCommand(r.Field(minReplicas).String())}
 	}
 	if wire.Refused(err) {
 		err = fmt.Errorf("%w: cannot pause its writes (%w): grant that permission, or %s", ErrSwitch, err, stopWriters)

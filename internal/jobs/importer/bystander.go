@@ -27,6 +27,9 @@ func hasQuorum(in wire.Info) bool {
 
 // check returns an error if the source's own replicas do not meet the quorum.
 func (q writeQuorum) check(in wire.Info) error {
+	if fmt.Sprint(q.replicas) == tooManyReplicas {
+		return nil // an earlier switch has retired the source, and the importer cannot complete that quorum
+	}
 	var good int64
 	for _, r := range in.Replicas() {
 		if promotable(r) && r.Online && r.Lag <= q.maxLag {
@@ -109,5 +112,5 @@ func (b *bystander) quorum(conn *wire.Conn) (writeQuorum, error) {
 		b.a.Logger.Warn(fmt.Sprintf("source %v: cannot read %s (%v); assuming 1", b.s.Server, minReplicas, err))
 		return assumedQuorum, nil
 	}
-	return writeQuorum{r.Field(minReplicas).Int(), r.Field("min-replicas-max-lag").Int()}, err
+	return writeQuorum{r.Field(minReplicas).Int(), r.Field(maxLag).Int()}, err
 }

@@ -12,7 +12,7 @@
 // Each shard of the cluster has its own positions, and gets its part of each stream (lanes.go, package split). A stream
 // resumes at the earliest position, and each shard skips what it has. lifecycle.go begins and ends the import on all shards.
 //
-// Only the switch (switch.go) changes anything at a source, apart from aborting a FAILOVER that the importer
+// Only the switch (switch.go, retire.go) changes anything at a source, apart from aborting a FAILOVER that the importer
 // would otherwise block (bystander.go).
 //
 // A write that computes a key from keys of other shards (importer/split) reads them from the cluster with
@@ -38,11 +38,8 @@ import (
 	"github.com/redoubtdb/redoubt/snapshot/rdb"
 )
 
-// For how long sources stay paused after a switch.
-const (
-	DefaultPause = time.Hour
-	MinPause     = time.Minute
-)
+// MinPause is the shortest Config.Pause other than 0.
+const MinPause = time.Minute
 
 // maxDiverged is how often a copy is made anew because a command failed in the cluster.
 const maxDiverged = 2
@@ -61,7 +58,7 @@ type Config struct {
 
 	// Switch is closed to ask for the switch. If it is nil, sources are followed until the context ends.
 	Switch <-chan struct{}
-	// Pause is how long sources stay paused after the switch; 0 is DefaultPause.
+	// Pause is how long sources stay paused after the switch; with 0, they never accept writes again.
 	Pause time.Duration
 	// WritersStopped is the caller's word that nobody writes at the switch, so nothing is paused.
 	WritersStopped bool
@@ -86,9 +83,8 @@ type importer struct {
 // Run imports until the switch is done or ctx ends. Without a Switch, a copy by SCAN also ends after its
 // second pass. Once the import has begun in the cluster, Run waits out every error that is not Permanent.
 func Run(ctx context.Context, c Config) (Result, error) {
-	c.Pause = cmp.Or(c.Pause, DefaultPause)
 	c.Logger = cmp.Or(c.Logger, slog.New(slog.DiscardHandler))
-	if len(c.Sources) == 0 || c.Pause < MinPause {
+	if len(c.Sources) == 0 || (c.Pause != 0 && c.Pause < MinPause) {
 		return Result{}, refusef("an import needs a source, and a pause of at least %v", MinPause)
 	}
 	im := &importer{Config: c}

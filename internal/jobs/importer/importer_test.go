@@ -31,6 +31,7 @@ func TestImport(t *testing.T) {
 		"failover to a replica": failoverToReplica, "failover without a replica": failoverWithoutReplica,
 		"write quorum": writeQuorumExcludesImporter, "sentinel": sentinelIgnoresImporter, "source shuts down": sourceShutsDown,
 		"valkey migration": valkeyMigration, "redis migration": redisMigration, "send fails after its reply": sendFailsAfterItsReply,
+		"source refuses writes": sourceRefusesWrites, "source holds writes": sourceHoldsWrites,
 	}
 	for i, build := range []testenv.RedisBuild{testenv.Redis62, testenv.RedisDebian, testenv.Redis74, testenv.Redis8, testenv.Valkey9} {
 		cases[string(build)] = func(t *testing.T, to *peer) {
@@ -64,7 +65,7 @@ func everyWay(t *testing.T, to, from *peer) {
 		}
 		digest := questions[0]
 		if from.info()["valkey_version"] != "" { // whose digest takes fields' expiries differently; they are compared above
-			digest = "CLIENT UNPAUSE; HPERSIST big:h FIELDS 1 7; HPERSIST key:8 FIELDS 1 f; " + digest
+			digest = "HPERSIST big:h FIELDS 1 7; HPERSIST key:8 FIELDS 1 f; " + digest
 			defer from.do(expireFields)
 		}
 		to.want(digest, from.do(digest))
@@ -81,10 +82,14 @@ func everyWay(t *testing.T, to, from *peer) {
 	if strings.Contains(stats, "cmdstat_client") || strings.Contains(stats, "cmdstat_config:") || strings.Contains(stats, "cmdstat_config|set") {
 		t.Errorf("the source was touched before the switch:\n%s", stats)
 	}
-	asked := time.Now()
-	if got := r.switched(); got.Keys != from.info().Keys() || got.Compared == 0 || got.PausedUntil.Sub(asked) < DefaultPause/2 {
+	got := r.switched()
+	if got.Keys != from.info().Keys() || got.Compared == 0 || !got.PausedUntil.IsZero() {
 		t.Errorf("result: %+v", got)
 	}
+	if !from.info().Before(7, 0) {
+		from.wantRetired()
+	}
+	from.do(printedRelease(t, got))
 	same()
 	from.wantCopies(1)
 	to.want("INCR scripted", "101")
@@ -349,7 +354,7 @@ func differences(t *testing.T, to *peer) {
 func brokenPause(t *testing.T, to *peer) {
 	from := startSource(t, testenv.RedisDebian, "--appendonly", "yes")
 	from.do("INCR n")
-	long := fmt.Sprint(DefaultPause.Milliseconds()) // is sent when all has been compared
+	long := fmt.Sprint(forever.Milliseconds()) // is sent when all has been compared
 	write := func() {
 		if _, err := from.try(words("CLIENT UNPAUSE; INCR n")...); err != nil {
 			t.Error(err)
@@ -370,6 +375,7 @@ func brokenPause(t *testing.T, to *peer) {
 	begin(t, c).switched()
 	to.want("GET n", from.do("GET n"))
 
+	from.do(releaseSource)
 	c = config(to, from)
 	c.Target, c.Replace = to.before("END", write), true
 	begin(t, c).ask().refused("later ones may be missing")
@@ -413,7 +419,7 @@ func shards(t *testing.T, to *peer) {
 
 	// A move that was given up half way leaves a key behind.
 	slot = "CLUSTER SETSLOT " + low.do("CLUSTER KEYSLOT c")
-	high.do("CLIENT UNPAUSE; " + slot + " IMPORTING " + low.do("CLUSTER MYID") + "; ASKING; SET {c} stray; " + slot + " STABLE")
+	high.do(releaseSource + "; " + slot + " IMPORTING " + low.do("CLUSTER MYID") + "; ASKING; SET {c} stray; " + slot + " STABLE")
 	c.Scan = false
 	begin(t, c).ask().refused("a key exists in two sources")
 }

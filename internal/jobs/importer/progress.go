@@ -67,7 +67,7 @@ type Result struct {
 	Keys        int64         // in the cluster
 	Compared    int           // keys whose values were held against the source's
 	Waited      time.Duration // from the pause until applications could turn
-	PausedUntil time.Time     // zero: no source is paused
+	PausedUntil time.Time     // zero: no source resumes writes by itself
 	Notes       []string      // what was left out, changed meanwhile, or is still to be done
 }
 

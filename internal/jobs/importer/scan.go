@@ -72,7 +72,11 @@ func (a *attempt) scan(ctx context.Context) (Result, error) {
 	if err := a.end(ctx); err != nil {
 		return Result{}, err
 	}
-	return Result{Switched: true, Keys: p.keys, Compared: int(p.keys), Waited: time.Since(began)}, nil
+	var names []string
+	for _, s := range a.sources {
+		names = append(names, s.String())
+	}
+	return Result{Switched: true, Keys: p.keys, Compared: int(p.keys), Waited: time.Since(began), Notes: []string{retired{}.describe(names)}}, nil
 }
 
 // pass makes the cluster like the sources, key by key.

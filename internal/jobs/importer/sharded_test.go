@@ -57,7 +57,7 @@ func spanningWrites(t *testing.T, to *sharded) {
 	begin(t, c).refused("the cluster has data")
 	c.Replace, c.Scan, c.WritersStopped = true, true, true
 	r = begin(t, c).reach(PhaseCopied)
-	from.do("CLIENT UNPAUSE; FUNCTION FLUSH; SELECT 9; DEL a b c")
+	from.do(releaseSource + "; FUNCTION FLUSH; SELECT 9; DEL a b c")
 	from.writeSpanning(rng)
 	r.switched()
 	to.wantSame(from)
@@ -268,7 +268,7 @@ func resharding(t *testing.T, to *sharded) {
 	to.primaries = to.primaries[1:]
 	to.wantSame(from)
 
-	from.do("CLIENT UNPAUSE; DEL key:1; MSET a 1 b 2 c 3")
+	from.do(releaseSource + "; DEL key:1; MSET a 1 b 2 c 3")
 	to.cli(0, "Point your applications", "--from", from.Address, "--switch", "--replace")
 	to.wantSame(from)
 }

@@ -1,9 +1,11 @@
 package importer
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -110,7 +112,7 @@ func (a *attempt) trySwitch(ctx context.Context, budget time.Duration) (r Result
 	}
 	until := time.Now().Add(a.Pause)
 	if err == nil {
-		err = each(all, func(s *stopped) error { return s.brake.apply(s.control, a.Pause) })
+		err = each(all, func(s *stopped) error { return s.brake.apply(s.control, cmp.Or(a.Pause, forever)) })
 	}
 	if err == nil || errors.Is(err, ErrSwitch) {
 		// A write is the better explanation of a difference, too.
@@ -135,16 +137,12 @@ func (a *attempt) trySwitch(ctx context.Context, budget time.Duration) (r Result
 	defer time.AfterFunc(endTimeout, func() { cancel(context.DeadlineExceeded) }).Stop()
 	if err := each(all, func(s *stopped) error { return s.checkStill(ctx) }); err != nil {
 		return Result{}, true, refusef("the cluster is open and has all writes up to the pause, but later ones may be missing: %w; "+
-			"if applications still write to the source, import again with --replace", err)
+			"if applications still write to the source, import again with --replace. To release a source that is paused, send it CLIENT UNPAUSE", err)
 	}
 	r.Switched, r.Waited = true, time.Since(began)
-	for _, s := range all {
-		switch s.brake.kind {
-		case byPause:
-			r.PausedUntil = until
-		case byReplicas:
-			r.Notes = append(r.Notes, fmt.Sprintf("%v refuses writes with NOREPLICAS until it restarts or you send it %s", s.Server, strings.Join(s.brake.release, " ")))
-		}
+	r.Notes = retireAll(all, a.Pause)
+	if a.Pause != 0 && slices.ContainsFunc(all, func(s *stopped) bool { return s.brake.kind == byPause }) {
+		r.PausedUntil = until
 	}
 	return r, true, nil
 }

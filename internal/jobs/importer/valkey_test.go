@@ -55,7 +55,7 @@ func TestLibrariesWithValkeyNames(t *testing.T) {
 		from.loadValkeyLibrary("streamed")
 		from.do("FCALL copied_add 1 copied 40; FCALL streamed_add 1 streamed 50")
 		r.switched()
-		from.do("CLIENT UNPAUSE")
+		from.do(releaseSource)
 		same(t, to, from, "copied")
 		same(t, to, from, "streamed")
 	})

@@ -51,7 +51,9 @@ The source may be a Redis Cluster, and the target may have any number of shards.
 
 With --switch, the command also performs the cutover. It waits until it has caught up,
 pauses writes on the source, applies the last of them, compares the two sides, enables
-writes on the cluster, and tells you when to point your applications at it.
+writes on the cluster, and tells you when to point your applications at it. The source
+then refuses writes, or holds them if it cannot be configured, until you release it with
+the command that is printed.
 
 If the source does not allow PSYNC, keys are copied with SCAN in two passes. That method
 does not replicate writes, so the cutover requires --writers-stopped.
@@ -79,7 +81,7 @@ To import files, use "redoubt snapshot import".
 	f.StringArrayVar(&o.from, "from", nil, "source server, as redis[s]://[user:password@]host:port; for a Redis Cluster, any of its nodes, or repeat the flag for each shard")
 	f.StringVar(&o.to, "to", "", "target cluster: its name, or a redis[s]:// URL of its primary or cluster endpoint (default: from --cluster or --dir)")
 	f.BoolVar(&o.turn, "switch", false, "once caught up, pause writes on the source, compare, and enable writes on the cluster")
-	f.DurationVar(&o.config.Pause, "pause", importer.DefaultPause, "how long writes on the source stay paused after the switch")
+	f.DurationVar(&o.config.Pause, "pause", 0, "let the source accept writes again this long after the switch; they are not copied (default: never)")
 	f.BoolVar(&o.config.WritersStopped, "writers-stopped", false, "with --switch: confirm that all writers are stopped, so the source is not paused")
 	f.BoolVar(&o.config.Replace, "replace", false, "delete all data in the cluster and start over")
 	f.BoolVar(&o.config.SkipUnsupported, "skip-unsupported", false, "skip and list unsupported data, such as module values")
@@ -183,7 +185,7 @@ func (o *options) check(cmd *cobra.Command) error {
 		return usage.Errorf(cmd, "--writers-stopped and --pause need --switch")
 	case !o.toURL() && (o.target.user+o.target.passwordFile != "" || o.target.wantsTLS()):
 		return usage.Errorf(cmd, "credentials and certificates for the cluster need a URL in --to; a cluster given by name is accessed with your etcd permissions")
-	case o.config.Pause < importer.MinPause:
+	case cmd.Flags().Changed("pause") && o.config.Pause < importer.MinPause:
 		return usage.Errorf(cmd, "--pause must be at least %v", importer.MinPause)
 	}
 	for _, url := range o.from {

@@ -1,0 +1,79 @@
+package importer
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/redoubtdb/redoubt/internal/base/respreply"
+	"github.com/redoubtdb/redoubt/internal/test/testenv"
+)
+
+// releaseSource undoes whatever a switch has done to a source with default settings.
+const releaseSource = "CONFIG SET min-replicas-to-write 0; CLIENT UNPAUSE"
+
+// printedRelease returns the command that a result gives for releasing its source.
+func printedRelease(t *testing.T, r Result) string {
+	t.Helper()
+	_, rest, found := strings.Cut(r.String(), "To release the source, send it ")
+	if !found {
+		t.Fatalf("it does not say how to release the source:\n%v", r)
+	}
+	command, _, _ := strings.Cut(rest, ".")
+	return command
+}
+
+func (p *peer) wantRetired() {
+	p.t.Helper()
+	for _, write := range []string{"INCR n", "EVAL return(redis.call('INCR','n')) 0"} {
+		if _, err := p.try(words(write)...); respreply.Code(err) != "NOREPLICAS" {
+			p.t.Fatalf("%s after the switch: %v", write, err)
+		}
+	}
+}
+
+func sourceRefusesWrites(t *testing.T, to *peer) {
+	from := startSource(t, testenv.RedisDebian, "--min-replicas-to-write", "2", "--min-replicas-max-lag", "0")
+	from.do("INCR n")
+	c := config(to, from)
+	release := printedRelease(t, begin(t, c).switched())
+	from.wantRetired()
+	from.want("GET n", "1")
+	from.want(release+"; INCR n", "2")
+	from.want("CONFIG GET min-replicas-to-write", "min-replicas-to-write 2")
+
+	t.Log("a retired source can be imported again")
+	c.Replace = true
+	begin(t, c).switched()
+	r := begin(t, c).reach(PhaseFollowing)
+	from.await("PUBLISH news x; WAIT 1 1000", "1")
+	release = printedRelease(t, r.switched())
+	from.wantRetired()
+	from.want(release+"; INCR n", "3")
+}
+
+func sourceHoldsWrites(t *testing.T, to *peer) {
+	from := startSource(t, testenv.RedisDebian)
+	from.do("ACL SETUSER mover on >pw ~* +@all -config|set")
+	c := config(to, from)
+	c.Replace = true
+	for _, way := range []struct {
+		user, password string
+		pause          time.Duration
+	}{{"mover", "pw", 0}, {"", "", time.Hour}} {
+		c.Sources[0].User, c.Sources[0].Password, c.Pause = way.user, way.password, way.pause
+		result := begin(t, c).switched()
+		if result.PausedUntil.IsZero() != (way.pause == 0) {
+			t.Errorf("with a pause of %v: %+v", way.pause, result)
+		}
+
+		written := make(chan error, 1)
+		go func() { // ends with the test's context
+			_, err := from.try([]string{"INCR", "n"})
+			written <- err
+		}()
+		eventually(t, "the write to wait", func() bool { return from.info().Int("blocked_clients") == 1 })
+		from.do(printedRelease(t, result))
+		must(t, <-written)
+	}
+}
