@@ -14,6 +14,7 @@ type login struct {
 	tls            *tls.Config
 	caFile         string // stands for tls in redis-benchmark
 	user, password string
+	readOnly       bool // it sends READONLY, as a former primary region requires
 }
 
 func (l login) dial(ctx context.Context, addr string) (net.Conn, error) {
@@ -24,16 +25,28 @@ func (l login) dial(ctx context.Context, addr string) (net.Conn, error) {
 		dial = (&tls.Dialer{Config: l.tls}).DialContext
 	}
 	conn, err := dial(ctx, "tcp", addr)
-	if err != nil || l.password == "" {
-		return conn, err
+	if err != nil {
+		return nil, err
 	}
 	defer context.AfterFunc(ctx, func() { conn.Close() })()
-	if _, err = conn.Write(appendCommand(nil, "AUTH", []byte(cmp.Or(l.user, "default")), []byte(l.password))); err == nil {
-		_, err = readReply(respreply.NewReader(conn))
+	if l.password != "" {
+		err = greet(conn, "AUTH", []byte(cmp.Or(l.user, "default")), []byte(l.password))
+	}
+	if err == nil && l.readOnly {
+		err = greet(conn, "READONLY")
 	}
 	if err != nil {
 		conn.Close()
 		return nil, err
 	}
 	return conn, nil
+}
+
+// greet runs a command that prepares a connection.
+func greet(conn net.Conn, name string, args ...[]byte) error {
+	if _, err := conn.Write(appendCommand(nil, name, args...)); err != nil {
+		return err
+	}
+	_, err := readReply(respreply.NewReader(conn))
+	return err
 }

@@ -62,7 +62,7 @@ func (p *regionPair) lagDuring(ctx context.Context, work func(context.Context) e
 			}
 			unseen = append(unseen, write{r.Int(), time.Now()})
 		}
-		r, err := do(ctx, p.standby.addr, "LLEN", probeKey)
+		r, err := login{readOnly: true}.do(ctx, p.standby.addr, "LLEN", probeKey)
 		for ; len(unseen) > 0 && unseen[0].length <= r.Int(); unseen = unseen[1:] {
 			lags.add(time.Since(unseen[0].at))
 		}

@@ -8,17 +8,17 @@ import (
 
 func TestTailFromEveryKnownEntry(t *testing.T) {
 	e := newEnv(t)
-	_, err := e.open().Tail(e.ctx(), 0)
+	_, _, err := e.open().Tail(e.ctx(), 0)
 	e.isErr(err, ErrNotInitialized)
 	s := e.init(Sealed{})
 	expect := func(want uint64) {
 		t.Helper()
 		for known := range want + 1 {
-			if got, err := s.Tail(e.ctx(), known); got != want || err != nil {
+			if got, _, err := s.Tail(e.ctx(), known); got != want || err != nil {
 				t.Fatalf("from %d: %d, %v; want %d", known, got, err, want)
 			}
 		}
-		_, err := s.Tail(e.ctx(), want+1)
+		_, _, err := s.Tail(e.ctx(), want+1)
 		e.isErr(err, ErrDiverged)
 	}
 	expect(0)

@@ -18,7 +18,11 @@ var (
 func (n *Node) serveFreshReads(ctx context.Context) error {
 	var warned time.Time
 	n.engine.Fresh.Run(ctx, func(ctx context.Context) (uint64, error) {
-		tail, err := n.shard.Tail(ctx, n.engine.AppliedSeq())
+		tail, sealed, err := n.shard.Tail(ctx, n.engine.AppliedSeq())
+		if err == nil {
+			// The watch of the mode may lag, and the read must be refused if another region writes by now.
+			_ = n.region.Observe(sealed) // watch acts on a rewind
+		}
 		switch {
 		case n.offLog.Load(), errors.Is(err, etcdfence.ErrDiverged), errors.Is(err, etcdfence.ErrNotInitialized):
 			return 0, errOtherLog

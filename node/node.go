@@ -163,6 +163,7 @@ func New(cfg Config) (*Node, error) {
 		HeadLimit: cfg.HeadLimit, LeaseTTL: cfg.LeaseTTL, Spill: n.segments, Logger: n.log, Metrics: n.metrics, Witness: rescueWitness(&cfg, tail),
 	})
 	n.region.regionEnv = newRegionEnv(n)
+	n.engine.Region = &n.region.Tracker
 	n.upgrade = upgrade{cfg: &n.cfg, cluster: n.shard.Cluster, log: n.log, now: n.clock.Now, clockBelieved: n.timekeeper.Believed}
 	n.member = n.newMember()
 	n.joinTerms = joinTerms{cfg: &n.cfg, engine: n.engine, settings: n.settings}

@@ -96,7 +96,11 @@ func (r *region) prepareLoad(ctx context.Context, st etcdfence.State) error {
 		return err
 	case st.Sealed.Mode.Phase == etcdfence.Fenced, r.lookout.AtStart(ctx):
 		return errFenced
-	case st.Leader != nil:
+	}
+	if r.Follows() {
+		r.ObserveRecord(r.readRecord(ctx, nil)) // before the first read of a client
+	}
+	if st.Leader != nil {
 		return nil
 	}
 	_, err := r.feed().Skip(ctx, st.Sealed)

@@ -39,6 +39,7 @@ func (r *region) dismissClients(ctx context.Context, e *engine.Engine, s *settin
 		var record *pairing.Record
 		for swept := time.Now(); ctx.Err() == nil && !r.Mode().Writes(); _ = backoff.Sleep(ctx, rolePoll) {
 			record = r.readRecord(ctx, record)
+			r.ObserveRecord(record)
 			e.Lock()
 			e.Dismissing.Store(dismisses(s.standbyDisconnect, record, r.Mode().Phase))
 			if time.Since(swept) >= dismissEvery {

@@ -74,7 +74,7 @@ func TestPromotionRefusesADamagedSegmentUntilItIsRemoved(t *testing.T) {
 				for _, s := range []*site{a, b} {
 					s.awaitKey("kept")
 					for _, key := range []string{"lost", "later"} {
-						if err := s.command("get", key); !errors.Is(err, redis.Nil) {
+						if err := s.get(key); !errors.Is(err, redis.Nil) {
 							t.Errorf("GET %s: %v", key, err)
 						}
 					}

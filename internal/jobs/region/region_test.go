@@ -93,7 +93,7 @@ func TestBothRegionsArePromoted(t *testing.T) {
 		heal()
 		b.startDaemon()
 		a.leads("rejoined")
-		if err := b.command("get", "lost"); !errors.Is(err, redis.Nil) {
+		if err := b.get("lost"); !errors.Is(err, redis.Nil) {
 			t.Errorf("a write of the overridden promotion: %v", err)
 		}
 	})
@@ -115,7 +115,7 @@ func TestDeposedRegionStopsWithoutItsBucket(t *testing.T) {
 		b.leads("rejoined")
 		b.do(b.Switchover)
 		a.leads("back")
-		if err := a.command("get", "lost"); !errors.Is(err, redis.Nil) {
+		if err := a.get("lost"); !errors.Is(err, redis.Nil) {
 			t.Errorf("a write after the promotion point: %v", err)
 		}
 	})

@@ -164,9 +164,16 @@ func (s *site) partition() (heal func()) {
 }
 
 // command follows one redirect. go-redis's cluster client does I/O under a mutex, which can stop virtual time.
-func (s *site) command(args ...any) error {
+func (s *site) command(args ...any) error { return s.commandAfter(nil, args...) }
+
+// get reads a key in either role.
+func (s *site) get(key string) error {
+	return s.commandAfter(func(ctx context.Context, c *redis.Conn) error { return c.ReadOnly(ctx).Err() }, "get", key)
+}
+
+func (s *site) commandAfter(connect func(context.Context, *redis.Conn) error, args ...any) error {
 	send := func(addr string) error {
-		db := redis.NewClient(&redis.Options{Addr: addr, Dialer: s.admin.Network.DialContext, Protocol: 2, MaxRetries: -1})
+		db := redis.NewClient(&redis.Options{Addr: addr, Dialer: s.admin.Network.DialContext, Protocol: 2, MaxRetries: -1, OnConnect: connect})
 		defer db.Close()
 		return db.Do(s.ctx, args...).Err()
 	}
@@ -189,7 +196,7 @@ func (s *site) set(key string) {
 
 func (s *site) awaitKey(key string) {
 	s.t.Helper()
-	s.eventually("key "+key, func() error { return s.command("get", key) })
+	s.eventually("key "+key, func() error { return s.get(key) })
 }
 
 func (s *site) refusesWrites() {

@@ -105,7 +105,7 @@ var nodeRows = []Row{
 			{Severity: Critical, When: "An export has stopped the cluster's writes, to switch to another server."},
 			{Severity: Warning, When: "A standby has that stop from its source. Follow the steps in the primary region."},
 		},
-		Impact: "Writes to this cluster wait or fail, and reads continue. After a switch, those reads lack the target's newer writes.",
+		Impact: "Writes to this cluster wait or fail. After a switch, reads fail too, except on the reader port or after `READONLY`, where they lack the target's newer writes.",
 		Steps: []string{
 			"Run `redoubt export --cluster {cluster} --status`, and read the `WRITES` column.",
 			"If writes are stopped until a time, they resume by themselves unless the switch succeeds. `redoubt export --cluster {cluster} --cancel` resumes them at once.",

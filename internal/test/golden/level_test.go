@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/redis/go-redis/v9"
+
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 )
 
@@ -21,12 +23,18 @@ func TestLevelsOpen(t *testing.T) {
 				t.Fatal(err)
 			}
 			l := StartLaptop(t, testenv.Redoubt(t), dir, Ports(t), r.levelFlags()...)
-			answersAsThen(t, r, levelAnswerFile, l.Databases())
+			answersAsThen(t, r, levelAnswerFile, staleDatabases(t, l))
 			wholeLog(t, l)
 			mergeEqualsReplay(t, l, r.levelFlags()...)
 			l.Stop()
 		})
 	}
+}
+
+// staleDatabases send READONLY, because one level's data ends with the switch of an export.
+func staleDatabases(t *testing.T, l *Laptop) Databases {
+	readOnly := func(ctx context.Context, c *redis.Conn) error { return c.ReadOnly(ctx).Err() }
+	return Connect(t, redis.Options{Addr: l.Nodes[0].Address, OnConnect: readOnly})
 }
 
 // A sharded cluster opens with every key exactly once, and its unfinished resharding can be completed.

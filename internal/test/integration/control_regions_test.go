@@ -90,10 +90,15 @@ func (r *managedRegion) cluster(wantCode int, args string) string {
 func (r *managedRegion) answers(user, password, want string, command ...any) {
 	r.t.Helper()
 	testenv.Eventually(r.t, testenv.Patience, fmt.Sprint(user, " to get ", want, " for ", command), func(ctx context.Context) error {
-		e := clusterStatus(r.t, r.api, "main").ClusterEndpoint
+		status := clusterStatus(r.t, r.api, "main")
+		e := status.ClusterEndpoint
+		var onConnect func(context.Context, *redis.Conn) error
+		if command[0] == "GET" && status.Region != nil && status.Region.Role == spec.RoleStandby { // a former primary refuses other reads
+			onConnect = func(ctx context.Context, c *redis.Conn) error { return c.ReadOnly(ctx).Err() }
+		}
 		var got string
 		for address, hops := net.JoinHostPort(e.Address, strconv.Itoa(e.Port)), 0; hops < 2; hops++ {
-			rdb := redis.NewClient(&redis.Options{Addr: address, Username: user, Password: password, MaxRetries: -1})
+			rdb := redis.NewClient(&redis.Options{Addr: address, Username: user, Password: password, MaxRetries: -1, OnConnect: onConnect})
 			reply, err := rdb.Do(ctx, command...).Result()
 			rdb.Close()
 			if got = fmt.Sprint(reply, err); err == nil || !strings.HasPrefix(err.Error(), "MOVED ") {

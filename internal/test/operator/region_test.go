@@ -233,12 +233,16 @@ func (w *world) withClient(ctx context.Context, r *region, name string, use func
 }
 
 func (w *world) connect(status spec.ClusterStatus, to spec.Endpoint, use func(redis.UniversalClient) error) error {
+	var onConnect func(context.Context, *redis.Conn) error
+	if status.Region != nil && status.Region.Role == spec.RoleStandby { // a former primary refuses other reads
+		onConnect = func(ctx context.Context, c *redis.Conn) error { return c.ReadOnly(ctx).Err() }
+	}
 	roots := x509.NewCertPool()
 	roots.AppendCertsFromPEM([]byte(status.CACertificate))
 	client := redis.NewUniversalClient(&redis.UniversalOptions{
 		Addrs:    []string{fmt.Sprint(to.Address, ":", to.Port)},
 		Username: "shop", Password: w.password, TLSConfig: &tls.Config{RootCAs: roots},
-		IsClusterMode: len(status.Shards) > 1, MaxRetries: -1, ContextTimeoutEnabled: true,
+		IsClusterMode: len(status.Shards) > 1, MaxRetries: -1, ContextTimeoutEnabled: true, OnConnect: onConnect,
 	})
 	defer client.Close()
 	return use(client)

@@ -39,7 +39,8 @@ type region struct {
 	name    string
 	command func(args ...string) testenv.Command
 	client  redis.UniversalClient
-	bucket  *testenv.Proxy // the other region's way to its bucket
+	reader  redis.UniversalClient // sends READONLY
+	bucket  *testenv.Proxy        // the other region's way to its bucket
 }
 
 func (r *region) try(args ...string) (string, error) {
@@ -100,22 +101,39 @@ func (r *region) awaitRole(role string) {
 
 // connect creates a client that repeats no command.
 func (r *region) connect(addr, user string, sharded bool) {
-	client := redis.NewUniversalClient(&redis.UniversalOptions{
+	options := redis.UniversalOptions{
 		Addrs: []string{addr}, Username: user, Password: password, IsClusterMode: sharded, Protocol: 2,
 		MaxRetries: -1, MaxRedirects: -1, ReadTimeout: patience,
+	}
+	readOnly := options
+	readOnly.OnConnect = func(ctx context.Context, c *redis.Conn) error { return c.ReadOnly(ctx).Err() }
+	client, reader := redis.NewUniversalClient(&options), redis.NewUniversalClient(&readOnly)
+	r.client, r.reader = client, reader
+	r.t.Cleanup(func() {
+		_ = client.Close()
+		_ = reader.Close()
 	})
-	r.client = client
-	r.t.Cleanup(func() { _ = client.Close() })
 }
 
-// do sends a command, given as words or as arguments.
+// formerPrimaryRead is the reply to a read without READONLY in a former primary region.
+const formerPrimaryRead = "READONLY You can't read against a standby"
+
+// do sends a command, given as words or as arguments. If a former primary refuses it as a read, it accepts stale data.
 func (r *region) do(words string, more ...any) (any, error) {
+	reply, err := r.doWith(r.client, words, more...)
+	if redis.HasErrorPrefix(err, formerPrimaryRead) {
+		return r.doWith(r.reader, words, more...)
+	}
+	return reply, err
+}
+
+func (r *region) doWith(client redis.UniversalClient, words string, more ...any) (any, error) {
 	var args []any
 	for word := range strings.FieldsSeq(words) {
 		args = append(args, word)
 	}
-	reply, err := r.client.Do(r.t.Context(), append(args, more...)...).Result()
-	if c, ok := r.client.(*redis.ClusterClient); ok && err != nil {
+	reply, err := client.Do(r.t.Context(), append(args, more...)...).Result()
+	if c, ok := client.(*redis.ClusterClient); ok && err != nil {
 		c.ReloadState(r.t.Context())
 	}
 	return reply, err

@@ -107,6 +107,9 @@ func TestStandbyOfADirectory(t *testing.T) {
 	b.awaitReply("OK", "SET switched 1")
 	must(t, b.incrementInTransaction())
 	a.awaitReply("[2 2]", "MGET x y")
+	if _, err := a.doWith(a.client, "GET x"); !redis.HasErrorPrefix(err, formerPrimaryRead) {
+		t.Errorf("GET in the former primary: %v", err)
+	}
 
 	for _, d := range []*devRegion{a, b} {
 		if code := d.Interrupt(patience); code != 0 {

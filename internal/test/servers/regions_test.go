@@ -74,6 +74,7 @@ func TestTwoInstallationsAsAPair(t *testing.T) {
 	west.awaitWriteCheck(http.StatusOK)
 	east.awaitWriteCheck(http.StatusServiceUnavailable)
 	app.isSentAwayBy(east, "SET k v", "READONLY")
+	app.isSentAwayBy(east, "SCARD orders", "READONLY")
 	app.isSentAwayBy(east, "SUBSCRIBE news", "subscribe")
 	east.says(1, "user update shop --access-string off", "primary region")
 	west.says(3, "user delete shop", "ACL shop")

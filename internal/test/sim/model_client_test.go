@@ -24,6 +24,8 @@ type modelClient struct {
 	cluster *Sharded
 	conns   map[string]*wire.Conn // by address
 	routes  map[string]string     // addresses, by hash tag
+	// readOnly makes new connections send READONLY, which a former primary region requires.
+	readOnly bool
 }
 
 func newModelClient(t *testing.T, cluster *Sharded) *modelClient {
@@ -115,6 +117,10 @@ func (c *modelClient) send(addr string, db int, commands ...[]string) (respreply
 			nc, err := c.cluster.Admin.Network.DialContext(c.t.Context(), "tcp", addr)
 			c.ok(err)
 			c.conns[addr] = wire.NewConn(c.t.Context(), nc)
+			if c.readOnly {
+				_, err = c.conns[addr].Do("READONLY")
+				c.ok(err)
+			}
 		}
 		replies, err := c.conns[addr].Pipe(commands...)
 		if err != nil {

@@ -104,7 +104,11 @@ func (p *modelPair) compareStandby() {
 	}))
 	p.ok(c.AwaitHealthy(p.ctx))
 	p.standby.disconnect()
-	if diff := p.standby.read().diff(p.oracle.read()); diff != "" {
+	p.standby.readOnly = true
+	got := p.standby.read()
+	p.standby.readOnly = false
+	p.standby.disconnect()
+	if diff := got.diff(p.oracle.read()); diff != "" {
 		p.t.Fatalf("the standby differs from the oracle:\n%s", diff)
 	}
 }

@@ -105,8 +105,15 @@ func TestSwitchoverKeepsDataAndConnections(t *testing.T) {
 			worker.Send("BLPOP queue 0")
 			b.want(next, "INCR k", standbyRefusal)
 			a.want(old, "INCR k", strconv.Itoa(2*i+2))
+			fresh := a.dial(via)
+			a.want(fresh, "CLIENT FRESH ON", "OK")
+			a.want(fresh, "GET k", strconv.Itoa(2*i+2))
 			a.switchTo(b, uint64(i+2))
+			a.want(fresh, "GET k", "MASTERDOWN No fresh read: this cluster is a standby")
 			a.want(old, "INCR k", standbyRefusal)
+			a.want(old, "GET k", "READONLY You can't read against a standby cluster")
+			a.want(old, "READONLY", "OK")
+			a.want(old, "GET k", strconv.Itoa(2*i+2))
 			a.want(worker, "PING", standbyRefusal) // the reply to BLPOP
 			b.want(next, "INCR k", strconv.Itoa(2*i+3))
 			if b.leader() != leader {
@@ -120,7 +127,9 @@ func TestSwitchoverKeepsDataAndConnections(t *testing.T) {
 			s.snapshot("after")
 			s.kill()
 			s.start()
-			s.run("GET k", "9")
+			conn := s.dial(s.leader())
+			s.want(conn, "READONLY", "OK")
+			s.want(conn, "GET k", "9")
 		}
 	})
 }

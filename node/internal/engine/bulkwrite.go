@@ -13,7 +13,7 @@ import (
 func newImporter(e *Engine) bulk.Importer {
 	return bulk.NewImporter(bulk.ImportEnv{
 		Table: e.table, KeysOf: e.Router.KeysOf, Importing: e.Importing, Mode: e.mode, RequirePrimary: e.requirePrimary,
-		TouchAllKeys: func() { e.everything = true },
+		TouchAllKeys: func() { e.everything = true }, ReleaseReaders: func() { releaseReaders(e) },
 	})
 }
 

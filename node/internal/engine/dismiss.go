@@ -6,7 +6,7 @@ import (
 )
 
 // Clients resolve a name only when they connect. So while Engine.Dismissing is set, the node closes the connections
-// that need the primary region. Readers stay.
+// that need the primary region. Clients that accept stale reads stay.
 
 const dismissGrace = 2 * time.Second
 
@@ -19,9 +19,10 @@ func (s *Session) dismiss() {
 	}
 }
 
-// noteRefusal dismisses the client if err refuses a write because of the node's role.
+// noteRefusal dismisses the client if err refuses a write or a current read because of the node's role.
 func (s *Session) noteRefusal(err error) {
-	if err == ErrStandby || err == ErrReadOnly {
+	switch err {
+	case ErrStandby, ErrReadOnly, errFormerPrimaryRead, errStandbyFreshRead:
 		s.dismiss()
 	}
 }

@@ -28,6 +28,7 @@
 //	indexes                when search indexes are brought up to date
 //	pause, freeze          what waits until data may change again
 //	login, secrets, audit  who gets in and how fast; what is recorded of clients, and what not
+//	superseded             reads after a switch to another server or region
 //	expire, evict, monitor, view ...   by their names
 //
 // Users, statistics, and compiled scripts and libraries are kept by the packages users, stats and

@@ -64,6 +64,7 @@ type Engine struct {
 	Users   *users.Registry
 	Fresh   *fresh.Gate // of reads that must not be stale; somebody has to Run it
 
+	Region     Region      // nil: the shard is in no pair; set before the first client
 	Dismissing atomic.Bool // the region is a former primary that sends its clients away, see dismiss.go
 	Kept       atomic.Bool // the data has uncommitted writes that a later term may commit, see kept.go
 	Dialect    Dialect

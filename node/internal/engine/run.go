@@ -281,6 +281,11 @@ func (e *Engine) admit(s *Session, cmd *command.Command, args [][]byte) error {
 		return errForward
 	case e.loads(cmd, flags):
 		return s.whileLoading(cmd)
+	}
+	if err := s.checkSuperseded(cmd, flags); err != nil {
+		return err
+	}
+	switch {
 	case flags&command.Write != 0 && e.term.readOnly():
 		return ErrStandby
 	case e.term.logs() && e.outOfMemory(flags) && !s.requeues(cmd):

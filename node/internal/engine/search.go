@@ -37,6 +37,7 @@ func (e *Engine) initSearch() {
 		NewProxy: func(id searchcmd.Identity) searchcmd.Proxy {
 			s := e.NewSession(0, Peer{Addr: id.Addr}, nil)
 			s.account, s.name, s.authenticated = id.Account, id.Name, true
+			s.internal = true
 			return searchClient{s}
 		},
 	})

@@ -117,6 +117,7 @@ type Session struct {
 	postponed        bool        // the command that is next waits for the end of CLIENT PAUSE
 	slowed           bool        // the command that is next is a login that has waited
 	redirectTarget   bool        // another client has named it in CLIENT TRACKING REDIRECT
+	internal         bool        // a job of Redoubt, or a shard's part of a search: it may read a superseded shard
 	overrun          bool        // see SetOverrun
 	largeReplies     sizeHistory // see noteSize
 	affinity         Affinity

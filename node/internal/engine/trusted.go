@@ -11,6 +11,7 @@ func (s *Session) Trust(actor string) error {
 	account, err := s.e.Users.Unlisted("("+cmp.Or(actor, "import")+")", "on ~* &* +@all")
 	if err == nil {
 		s.actAs(account)
+		s.internal = true
 		s.peer.Cluster = false // whichever port it has reached, it works on the shard as a whole
 	}
 	return err

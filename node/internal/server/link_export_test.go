@@ -1,6 +1,7 @@
 package server
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/redoubtdb/redoubt/internal/storage/level"
@@ -19,4 +20,15 @@ func TestConnectionsResumeDuringAnExportStop(t *testing.T) {
 	written.want(written.ask("INCR n"), ":1 -"+refusal)
 	queued.resumeAt(s)
 	queued.want(queued.ask("EXEC"), "+OK +QUEUED -EXECABORT Transaction discarded because of: "+refusal)
+}
+
+func TestCommittedExportEndsTheWaitsForKeys(t *testing.T) {
+	s := leadLinksAt(t, level.Exports)
+	worker, admin := talk(t, s), talk(t, s)
+	worker.Block("BLPOP jobs 0")
+	admin.Ask("EXPORT STOP id 3600000")
+	admin.Ask("EXPORT COMMIT id host:1 history")
+	if got := worker.Reply(); !strings.HasPrefix(got, "-UNBLOCKED") {
+		t.Errorf("the worker got %q", got)
+	}
 }

@@ -5,9 +5,11 @@ import (
 	"context"
 	"errors"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
+	"github.com/redoubtdb/redoubt/internal/region/pairing"
 	"github.com/redoubtdb/redoubt/wal"
 )
 
@@ -24,6 +26,8 @@ type Status struct {
 
 // Tracker holds the latest mode that a node has seen. The zero value is ready, and safe for concurrent use.
 type Tracker struct {
+	follows, wasPrimary atomic.Bool // each read of a client may ask for these
+
 	mu      sync.Mutex
 	seen    bool
 	rewound uint64 // as first seen
@@ -40,6 +44,7 @@ type Tracker struct {
 func (t *Tracker) Observe(s etcdfence.Sealed) error {
 	t.mu.Lock()
 	defer t.mu.Unlock()
+	wrote := t.seen && t.sealed.Mode.Writes()
 	if !t.seen {
 		t.seen, t.rewound = true, s.Mode.Rewound
 	}
@@ -49,10 +54,29 @@ func (t *Tracker) Observe(s etcdfence.Sealed) error {
 			t.changed = nil
 		}
 	}
-	if t.sealed.Mode.Rewound > t.rewound {
+	mode := t.sealed.Mode
+	if mode.Phase == etcdfence.Ended || mode.Phase == etcdfence.Fenced || (wrote && !mode.Writes()) {
+		t.wasPrimary.Store(true)
+	}
+	t.follows.Store(!mode.Writes())
+	if mode.Rewound > t.rewound {
 		return ErrRewound
 	}
 	return nil
+}
+
+// Follows reports whether another region may write the log.
+func (t *Tracker) Follows() bool { return t.follows.Load() }
+
+// WasPrimary reports whether the region is known to have stopped writing the log at some time.
+func (t *Tracker) WasPrimary() bool { return t.wasPrimary.Load() }
+
+// ObserveRecord takes the region's record, which may be nil, while the shard Follows. Only that shows a change
+// of roles from before the node's start. It may lag, and then still calls the region the primary.
+func (t *Tracker) ObserveRecord(r *pairing.Record) {
+	if r.FormerPrimary() || r.In(pairing.Requested, pairing.Switching) {
+		t.wasPrimary.Store(true)
+	}
 }
 
 // Await returns the pointer once it satisfies a condition, or ctx's error.

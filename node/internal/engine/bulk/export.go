@@ -14,6 +14,7 @@ import (
 // It needs level.Exports, so that no node can take it for a real import.
 //
 // A stop expires unless it is committed first. The log orders the two, so safety depends on no clock.
+// A committed stop also refuses reads, unless the client accepts stale data (superseded.go in the engine).
 
 const (
 	errExporting command.Error = "EXPORTING writes are stopped for a switch to another server; see redoubt export --status"
@@ -110,6 +111,7 @@ func (im *Importer) commitStop(x *command.Ctx, _ Client) error {
 	default:
 		stop.Target, stop.History = string(x.Args[3]), string(x.Args[4])
 		im.storeStop(x, stop)
+		im.env.ReleaseReaders()
 	}
 	x.Out.OK()
 	return nil

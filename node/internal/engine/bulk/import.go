@@ -30,6 +30,8 @@ type ImportEnv struct {
 	Importing func() bool
 	// TouchAllKeys makes later replies about any key wait for the commit of the unit under way.
 	TouchAllKeys func()
+	// ReleaseReaders ends the waits for keys, and invalidates the caches of clients.
+	ReleaseReaders func()
 	// Mode returns the mode in which other commands run now.
 	Mode func() command.Mode
 }
