@@ -19,7 +19,7 @@
 //  1. Check the target, and wait until it is close behind.
 //  2. EXPORT STOP: the shard logs that it refuses writes until a deadline.
 //  3. Wait until the target has applied the whole log, and compare the two.
-//  4. EXPORT COMMIT: the shard drops the deadline, unless writes have resumed.
+//  4. EXPORT COMMIT: the shard drops the deadline, unless writes have resumed. It now refuses reads that must be current.
 //  5. Check the target's position again.
 //  6. Record the targets in etcd, under /redoubt/<cluster>/export.
 //  7. Send REPLICAOF NO ONE, and record that the switch has finished.

@@ -67,7 +67,8 @@ func TestSwitchNamesWhatTheTargetLacks(t *testing.T) {
 	s.primary().do("FT.CREATE docs SCHEMA title TEXT; FUNCTION LOAD", "#!lua name=vk\nredis.register_function('f', function() return server.call('ping') end)")
 	s.serve()
 	server.follow(s.addr(0))
-	s.says(0, "export --switch --to "+server.addr, `library "vk"`, "not exported: docs", "no append-only file")
+	s.says(1, "export --switch --to "+server.addr, "lacks these search indexes", "docs", "--skip-indexes", "Nothing was changed")
+	s.says(0, "export --switch --skip-indexes --to "+server.addr, `library "vk"`, "not exported: docs", "no append-only file")
 }
 
 func TestReplicationContinuesWithoutS3(t *testing.T) {

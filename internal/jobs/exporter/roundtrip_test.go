@@ -77,7 +77,7 @@ func roundTrip(t *testing.T, build testenv.RedisBuild) {
 	questions := server.writeEveryType(build, "imported")
 	write := func(prefix string) { questions = append(questions, s.primary().writeEveryType(build, prefix)...) }
 	s.says(0, "import --switch --from "+server.addr)
-	server.do("CLIENT UNPAUSE")
+	server.refuses("SET k v", "NOREPLICAS") // until the export's switch releases it
 	s.says(0, "snapshot create")
 	acked := s.keepWriting()
 
@@ -102,20 +102,21 @@ func roundTrip(t *testing.T, build testenv.RedisBuild) {
 	}
 
 	s.says(0, "export --status --to "+server.addr, "not stopped", " ms")
-	s.says(0, "export --switch --timeout 2m --to "+server.addr, "Point your applications")
+	s.says(0, "export --switch --timeout 2m --to "+server.addr, "Point your applications", "was sent CONFIG SET", "--resume-writes")
 	if missing := strings.Count(server.do("SMISMEMBER acked", acked()...), "0"); missing > 0 {
 		t.Errorf("%d acknowledged writes are missing", missing)
 	}
 	s.failOver()
 	ours := s.primary()
+	ours.refuses("EXISTS acked", "EXPORTING")
 	for _, q := range questions {
-		if got, want := server.do(q), ours.do(q); got != want {
+		if got, want := server.do(q), ours.do("READONLY; "+q); got != want {
 			t.Errorf("%s: %q, but the cluster has %q", q, got, want)
 		}
 	}
 	if build == testenv.Redis8 {
 		for _, key := range []string{"importedx", "unexportedx", "streamedx", "streamedx2"} {
-			contains(t, ours.do("XRANGE "+key+" - +"), server.do("XADD "+key+" IDMP producer once * f v"))
+			contains(t, ours.do("READONLY; XRANGE "+key+" - +"), server.do("XADD "+key+" IDMP producer once * f v"))
 		}
 	}
 	server.do("SET k v")
@@ -146,6 +147,7 @@ func roundTrip(t *testing.T, build testenv.RedisBuild) {
 	s.says(0, "import --replace --switch --from "+server.addr)
 	contains(t, ours.do("INCR newer"), "2")
 	contains(t, ours.do("EXISTS k"), "0")
+	server.refuses("INCR newer", "NOREPLICAS")
 }
 
 // A lagging replica gets keys and fields whose time has passed. It must keep them for the writes that follow.

@@ -36,6 +36,8 @@ type Switch struct {
 	Targets []importer.Server // one for each shard
 	// Timeout is how long writes may be stopped before the promotion.
 	Timeout time.Duration
+	// SkipIndexes allows targets that lack search indexes of the cluster.
+	SkipIndexes bool
 	// Progress, if set, is told what the switch waits for. It must be safe for concurrent use.
 	Progress func(string)
 }
@@ -66,6 +68,7 @@ type pair struct {
 	at      mark
 	keys    int64
 	notes   []string
+	release []string    // the command that lets the target accept writes; nil: it needs none
 	decided bool        // an earlier switch has committed
 	state   targetState // since that switch
 	record  promotedTarget
@@ -203,7 +206,30 @@ func (p *pair) prepare(ctx context.Context) error {
 	if p.samples, err = importer.PickSamples(p.conn, in); err != nil {
 		return err
 	}
-	return p.takeNotes(ctx, in)
+	if err := p.checkIndexes(ctx); err != nil {
+		return err
+	}
+	if err := p.prepareRelease(); err != nil {
+		return err
+	}
+	return p.takeNotes(in)
+}
+
+// prepareRelease finds out whether the target was the source of an import, and so would refuse writes once promoted.
+func (p *pair) prepareRelease() (err error) {
+	p.release, err = importer.ReleaseCommand(p.conn)
+	if err != nil {
+		return err
+	}
+	if p.release == nil {
+		return nil
+	}
+	command := strings.Join(p.release, " ")
+	if _, err := p.conn.All([]string{"MULTI"}, p.release, []string{"DISCARD"}); err != nil {
+		return fmt.Errorf("it refuses writes since the switch of an import: send it %s (%w)", command, err)
+	}
+	p.notes = append(p.notes, fmt.Sprintf("%v refused writes since the switch of an import, and was sent %s.", p.target, command))
+	return nil
 }
 
 // checkShard finds a shard that would refuse the stop, before the writes of another are stopped.
@@ -222,26 +248,14 @@ func (p *pair) checkShard(ctx context.Context) error {
 	return err
 }
 
-func (p *pair) takeNotes(ctx context.Context, in wire.Info) error {
+func (p *pair) takeNotes(in wire.Info) error {
 	if in["aof_enabled"] != "1" {
 		p.notes = append(p.notes, fmt.Sprintf("%v has no append-only file, so a crash loses its writes.", p.target))
 	}
-	if in["valkey_version"] == "" {
-		if err := p.noteValkeyLua(); err != nil {
-			return err
-		}
+	if in["valkey_version"] != "" {
+		return nil
 	}
-	return p.onPrimary(ctx, p.shard, func(conn *wire.Conn) error {
-		replies, err := conn.Pipe([]string{"FT._LIST"}) // an error reply means that search is disabled
-		var names []string
-		for _, name := range replies[0].List {
-			names = append(names, name.String())
-		}
-		if len(names) > 0 {
-			p.notes = append(p.notes, "These search indexes were not exported: "+strings.Join(names, ", ")+".")
-		}
-		return err
-	})
+	return p.noteValkeyLua()
 }
 
 // noteValkeyLua names the libraries that Redis has loaded, but whose functions may fail there.
@@ -300,6 +314,9 @@ func (p *pair) compare(ctx context.Context) error {
 	if err := p.catchUp(ctx); err != nil {
 		return err
 	}
+	if err := p.checkIndexes(ctx); err != nil { // one may have been created since prepare
+		return err
+	}
 	var lost error // a connection to the target is not worth a retry
 	err = p.onPrimary(ctx, p.shard, func(conn *wire.Conn) (err error) {
 		if _, lost = p.conn.Do("PING"); lost == nil {
@@ -325,6 +342,11 @@ var promotion = []string{"REPLICAOF", "NO", "ONE"}
 func (p *pair) promote(context.Context) error {
 	if p.state == stillPromoted || p.state == restartedAsPrimary {
 		return nil
+	}
+	if p.release != nil {
+		if _, err := p.conn.Do(p.release...); err != nil {
+			return err
+		}
 	}
 	if _, err := p.conn.Do(promotion...); err != nil || p.state == restartedAsReplica {
 		return err

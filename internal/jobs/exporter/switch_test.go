@@ -108,7 +108,7 @@ func TestInterruptedSwitches(t *testing.T) {
 	s.says(1, "export --switch --to "+startTarget(t, testenv.RedisDebian).addr, "may have promoted "+server.addr)
 	s.says(1, "import --cancel", "no import")
 	s.says(1, "import --replace --from "+startTarget(t, testenv.RedisDebian).addr, "EXPORTING")
-	contains(t, s.primary().do("GET k"), "v")
+	contains(t, s.primary().do("READONLY; GET k"), "v")
 	s.primary().refuses("SET k v", "EXPORTING")
 	contains(t, s.switchWith(patience, "COMMIT", func(net.Conn) { s.failOver() }, server), "<nil>")
 	contains(t, server.do("DEL nothing; DEBUG DIGEST"), s.primary().do("DEBUG DIGEST"))

@@ -36,7 +36,7 @@ type options struct {
 	targets []importer.Server
 	timeout time.Duration
 
-	turn, cancel, resume, allow, status, asJSON bool
+	turn, cancel, resume, allow, status, asJSON, skipIndexes bool
 }
 
 // New returns `redoubt export`.
@@ -56,6 +56,7 @@ While the export runs, a second command with --switch performs the cutover. It c
 target, stops the cluster's writes, waits for the last of them, compares the two sides and
 promotes the target. Until the promotion, --timeout or --cancel resumes writes. After it,
 only --resume-writes does. A switch needs a finalized upgrade to format level 15.
+It refuses a target that lacks search indexes of the cluster, which are not exported.
 
 After a switch, remove replicaof from the target's configuration. Exports of the cluster
 refuse replicas from then on, so that a restart of the target cannot erase it. To start a
@@ -76,6 +77,7 @@ new export, run --allow-sync once with its --to.
 	f.StringArrayVar(&o.to, "to", nil, "target server, as redis[s]://[user:password@]host:port; repeat the flag for each shard, in order")
 	f.BoolVar(&o.turn, "switch", false, "stop the cluster's writes, wait for the target, compare, and promote it")
 	f.DurationVar(&o.timeout, "timeout", 30*time.Second, "with --switch: how long writes may be stopped before the promotion")
+	f.BoolVar(&o.skipIndexes, "skip-indexes", false, "with --switch: continue although the target lacks search indexes of the cluster")
 	f.BoolVar(&o.cancel, "cancel", false, "cancel a switch that has stopped writes, unless the target may have been promoted")
 	f.BoolVar(&o.resume, "resume-writes", false, "resume writes even after a promotion; the target's writes are not copied back")
 	f.BoolVar(&o.allow, "allow-sync", false, "after a switch: allow a new export to the server in --to, which erases its data")
@@ -103,6 +105,8 @@ func (o *options) check(cmd *cobra.Command) error {
 		return usage.Errorf(cmd, "specify the server that may be erased, such as --to redis://new.example.com:6379")
 	case !o.turn && cmd.Flags().Changed("timeout"):
 		return usage.Errorf(cmd, "--timeout needs --switch")
+	case !o.turn && o.skipIndexes:
+		return usage.Errorf(cmd, "--skip-indexes needs --switch")
 	case o.timeout < time.Second || o.timeout > time.Hour:
 		return usage.Errorf(cmd, "--timeout must be between 1s and 1h")
 	case o.asJSON && !o.status:
@@ -155,7 +159,7 @@ func (o *options) run(cmd *cobra.Command, s *target.Session, _ []string) (err er
 	case o.status:
 		return o.printStatus(ctx, cmd.OutOrStdout(), c, shards)
 	case o.turn:
-		return runSwitch(ctx, cmd, exporter.Switch{Cluster: c, Shards: shards, Targets: o.targets, Timeout: o.timeout})
+		return runSwitch(ctx, cmd, exporter.Switch{Cluster: c, Shards: shards, Targets: o.targets, Timeout: o.timeout, SkipIndexes: o.skipIndexes})
 	}
 	if err = c.Resume(ctx, shards, o.resume); err == nil {
 		_, err = fmt.Fprintln(cmd.OutOrStdout(), "No export stops the cluster's writes now.")
@@ -185,6 +189,7 @@ func runSwitch(ctx context.Context, cmd *cobra.Command, s exporter.Switch) error
 	}
 	_, err = fmt.Fprintf(cmd.OutOrStdout(), "Switched in %v, with %s. Point your applications at the target, and stop the export.\n"+
 		"Remove any replicaof line from the target's configuration, or it restarts as a read-only replica.\n"+
-		"The cluster keeps its data and serves reads, but refuses writes.\n", r.Stopped.Round(time.Millisecond), output.Plural(r.Keys, "key", "keys"))
+		"The cluster keeps its data, but refuses writes, and reads except on the reader port or after READONLY.\n"+
+		"To release it, run `redoubt export --resume-writes`.\n", r.Stopped.Round(time.Millisecond), output.Plural(r.Keys, "key", "keys"))
 	return err
 }

@@ -21,6 +21,7 @@ func TestUsage(t *testing.T) {
 		"--status --listen a:1":        "leave that running",
 		"--allow-sync":                 "may be erased",
 		"--allow-sync --switch":        "only one",
+		"--skip-indexes":               "needs --switch",
 		"--timeout 5s":                 "needs --switch",
 		"--switch --to a --timeout 0s": "between 1s and 1h",
 		"--to a --to-version redis-8":  "omit --to-version",
