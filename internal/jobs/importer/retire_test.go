@@ -77,3 +77,31 @@ func sourceHoldsWrites(t *testing.T, to *peer) {
 		must(t, <-written)
 	}
 }
+
+// TestRetireAnswersTheWritesThatWait needs no cluster.
+func TestRetireAnswersTheWritesThatWait(t *testing.T) {
+	from := startSource(t, testenv.RedisDebian, "--min-replicas-max-lag", "0")
+	conn, in, err := from.inspect(t.Context())
+	must(t, err)
+	b, err := (&attempt{importer: new(importer)}).chooseBrake(conn, in)
+	must(t, err)
+	must(t, b.apply(conn, forever))
+	written := make(chan error, 1)
+	go func() { // ends with the test's context
+		_, err := from.try([]string{"INCR", "n"})
+		written <- err
+	}()
+	eventually(t, "the write to wait", func() bool { return from.info().Int("blocked_clients") == 1 })
+
+	notes := retireAll([]*stopped{{source: &source{Server: from.Server}, control: conn, brake: b, final: in}}, 0)
+	if err := <-written; respreply.Code(err) != "NOREPLICAS" {
+		t.Errorf("the waiting write got %v", err)
+	}
+	from.wantRetired()
+	release, err := ReleaseCommand(conn)
+	if err != nil || release == nil {
+		t.Errorf("an export would not release it: %v", err)
+	}
+	from.want(printedRelease(t, Result{Switched: true, Notes: notes})+"; INCR n", "1")
+	from.want("CONFIG GET min-replicas-max-lag", "min-replicas-max-lag 0")
+}
