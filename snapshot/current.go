@@ -3,6 +3,8 @@ package snapshot
 import (
 	"context"
 	"errors"
+	"fmt"
+	"time"
 
 	"github.com/redoubtdb/redoubt/node/keyspace"
 	"github.com/redoubtdb/redoubt/wal"
@@ -48,4 +50,42 @@ func (r Reader) LastRepair(ctx context.Context) (name string, _ error) {
 		}
 	}
 	return name, err
+}
+
+// Replacement is a repair that has replaced a shard's data, as it was after entry Seq.
+type Replacement struct {
+	Shard int
+	Seq   uint64
+	Time  time.Time // in whole milliseconds
+}
+
+// Replacements lists those of all shards whose snapshot is still kept. Without any, it makes one request.
+func (r *Repo) Replacements(ctx context.Context) (found []Replacement, _ error) {
+	all, err := r.listIn(ctx, prefix+repairPrefix, func(string) bool { return true })
+	if err != nil {
+		return nil, err
+	}
+	for _, s := range all {
+		var shard int
+		if _, err := fmt.Sscanf(s.Name, repairPrefix+"%d-", &shard); err != nil {
+			continue
+		}
+		created, isRepair := repairTime(s.Name, shard)
+		if !isRepair {
+			continue
+		}
+		if errors.Is(s.Err, ErrNewerFormat) {
+			return nil, s.Err
+		}
+		m := s.Manifest
+		if s.Err != nil {
+			if m, err = StandIn(ctx, r, all, s, shard); err != nil {
+				return nil, err
+			}
+		}
+		if m != nil && m.Supersedes {
+			found = append(found, Replacement{Shard: shard, Seq: m.Shards[0].Position.Seq, Time: created})
+		}
+	}
+	return found, nil
 }

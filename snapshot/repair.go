@@ -15,7 +15,9 @@ import (
 // ErrSuperseded means that a repair and another snapshot were created at the same time. A new attempt can succeed.
 var ErrSuperseded = errors.New("snapshot: a repair has replaced the data that a snapshot was built from")
 
-func repairsOf(shard int) string { return fmt.Sprintf("repair-%04d-", shard) }
+const repairPrefix = "repair-"
+
+func repairsOf(shard int) string { return fmt.Sprintf("%s%04d-", repairPrefix, shard) }
 
 // Repair saves and publishes the versions of a shard whose memory and log disagree.
 //

@@ -21,6 +21,8 @@ type Position struct {
 	// Shards is set in a sharded cluster: the position in each shard's log, as text. Entry then has only a Seq, which is
 	// the sum of theirs. It rises with every entry that a stream reads.
 	Shards string
+	// Repairs names the repairs that the stream began after, as text; see repairMarks. It is usually empty.
+	Repairs string
 }
 
 // rank orders the positions of one entry.
@@ -38,7 +40,10 @@ func (p Position) Compare(q Position) int {
 
 // String is seq-epoch-checksum, followed by -uN within an entry and -sN within a snapshot. In a sharded cluster it
 // is a list of shard:seq-epoch-checksum, separated by commas and followed by ",sN" within a snapshot.
-func (p Position) String() string {
+// Repairs follows, as -rSHARD.TIME for each shard that has had one.
+func (p Position) String() string { return p.place() + p.Repairs }
+
+func (p Position) place() string {
 	if p.Shards != "" && p.Snapshot {
 		return p.Shards + ",s" + strconv.Itoa(p.Done)
 	}
@@ -63,10 +68,13 @@ func ParsePosition(text string) (Position, error) {
 	if strings.Contains(text, ":") {
 		parse = parseShardedPosition
 	}
-	if p, ok := parse(text); ok && p.String() == text {
-		return p, nil
+	place, marks, _ := strings.Cut(text, repairSeparator)
+	p, ok := parse(place)
+	p.Repairs = parseRepairMarks(marks).String()
+	if !ok || p.String() != text {
+		return Position{}, fmt.Errorf("%.80q is not a valid position", text)
 	}
-	return Position{}, fmt.Errorf("%.80q is not a valid position", text)
+	return p, nil
 }
 
 // parseLogPosition reads a position in one log.

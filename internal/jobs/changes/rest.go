@@ -10,6 +10,9 @@ import "slices"
 //
 // Error: ErrMoved if the batch does not continue the position.
 func (b Batch) Rest(stored Position) (Batch, error) {
+	if stored.Repairs != b.To.Repairs { // the sink was started over on the other side of a repair
+		return Batch{}, ErrMoved
+	}
 	if stored.Shards == "" && b.To.Shards == "" {
 		if stored.Snapshot && stored.Entry != b.From.Entry {
 			return Batch{}, ErrMoved
@@ -34,6 +37,7 @@ func (b Batch) Rest(stored Position) (Batch, error) {
 		return Batch{}, ErrMoved
 	}
 	rest := Batch{From: stored, To: has.join(to).position()}
+	rest.To.Repairs = stored.Repairs
 	sum := stored.Entry.Seq
 	for _, c := range b.Changes {
 		shard := 0

@@ -24,6 +24,7 @@ type shardReader struct {
 	filter  filter
 	start   Position
 	account *account
+	repairs *repairGuard
 
 	log      shardLog
 	opened   bool
@@ -157,12 +158,17 @@ func (r *shardReader) read(ctx context.Context, to receiver) error {
 		if err := r.borrowFor(ctx, e, to); err != nil {
 			return err
 		}
-		err := eachUnit(e, func(u unit) error { return r.unit(ctx, u, to) })
-		if err == nil {
-			r.base = e.Position()
-			err = to.endEntry(ctx, r.base)
+		if err := eachUnit(e, func(u unit) error { return r.unit(ctx, u, to) }); err != nil {
+			return err
 		}
-		return err
+		r.base = e.Position()
+		if err := to.endEntry(ctx, r.base); err != nil {
+			return err
+		}
+		if r.repairs.stopsAfter(r.entry.Number, e.Seq) {
+			return errAtRepair
+		}
+		return nil
 	}
 	if r.follows() {
 		return r.log.Log.Follow(ctx, r.base, entry, func() error { return to.idle(ctx) })

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/history/clusterlog"
@@ -21,12 +22,13 @@ var (
 
 // Source is a cluster that changes are read from. It is safe for concurrent use.
 type Source struct {
-	cluster *clusterlog.Cluster
-	shard   int
+	cluster    *clusterlog.Cluster
+	shard      int
+	repairPoll time.Duration
 }
 
 // NewSource makes no request. shard is that of a standalone cluster, and must be 0 for a sharded one.
-func NewSource(c *clusterlog.Cluster, shard int) *Source { return &Source{c, shard} }
+func NewSource(c *clusterlog.Cluster, shard int) *Source { return &Source{c, shard, defaultRepairPoll} }
 
 // layout reads the cluster's shards. Error: ErrOptions if the source names one shard of several.
 func (s *Source) layout(ctx context.Context) (clusterlog.Layout, error) {

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"sync"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/history/clusterlog"
@@ -19,7 +20,8 @@ type Stream struct {
 	source  *Source
 	o       Options
 	layout  clusterlog.Layout
-	start   Position
+	start   Position // like all positions inside the stream, without Repairs
+	repairs *repairGuard
 	from    vector // where the readers start
 	readers map[int]*shardReader
 
@@ -30,7 +32,7 @@ type Stream struct {
 
 // Open finds where a stream begins, and loads the data if the stream needs it.
 //
-// Errors: ErrOptions, ErrGone, ErrOtherLog, *TooLargeError, *BusyError, logread.ErrBeyond, etcdfence.ErrNotInitialized, those of storage.
+// Errors: ErrOptions, ErrGone, ErrOtherLog, *RepairedError, *TooLargeError, *BusyError, logread.ErrBeyond, etcdfence.ErrNotInitialized, those of storage.
 func (s *Source) Open(ctx context.Context, o Options) (_ *Stream, err error) {
 	if err := o.Check(); err != nil {
 		return nil, err
@@ -49,18 +51,25 @@ func (s *Source) Open(ctx context.Context, o Options) (_ *Stream, err error) {
 	if st.start, err = s.resolve(ctx, st.layout, o); err != nil {
 		return nil, err
 	}
+	st.start.Repairs = ""
 	if st.from = (vector{s.shard: st.start}); st.layout.Sharded() {
 		st.from = st.start.vector()
 		if st.layout, err = s.layout(ctx); err != nil { // the start may name a shard that has just joined
 			return nil, err
 		}
 	}
+	if st.repairs, err = newRepairGuard(ctx, st, o.From.after); err != nil {
+		return nil, err
+	}
 	err = st.openReaders(ctx, o.From.after != nil)
+	if err == nil {
+		err = st.repairs.check()
+	}
 	if err == nil {
 		err = st.loadData(ctx, st.start.Snapshot)
 	}
 	if errors.Is(err, ErrBusy) {
-		err = &BusyError{Start: st.start}
+		err = &BusyError{Start: st.Position()}
 	}
 	if err != nil {
 		st.Close()
@@ -127,7 +136,7 @@ func (s *Stream) loadData(ctx context.Context, forSnapshot bool) error {
 }
 
 func (s *Stream) addReader(entry etcdfence.ShardEntry) *shardReader {
-	r := &shardReader{source: s.source, entry: entry, o: s.o, filter: newFilter(s.o), start: s.from[entry.Number], account: s.account}
+	r := &shardReader{source: s.source, entry: entry, o: s.o, filter: newFilter(s.o), start: s.from[entry.Number], account: s.account, repairs: s.repairs}
 	s.readers[entry.Number] = r
 	return r
 }
@@ -144,7 +153,11 @@ func (s *Stream) explain(ctx context.Context, r *shardReader, err error, withDat
 }
 
 // Position is where the stream begins.
-func (s *Stream) Position() Position { return s.start }
+func (s *Stream) Position() Position {
+	p := s.start
+	p.Repairs = s.repairs.marks
+	return p
+}
 
 // Close frees the data's memory and temporary files.
 func (s *Stream) Close() {
@@ -160,7 +173,22 @@ func (s *Stream) Close() {
 //
 // Errors: ErrGone when clean-up overtakes the reader, and those of logread.Log.Follow. *TooLargeError or ErrBusy when
 // the stream outgrows its Budget: it has then delivered the changes before the one that did not fit.
+// *RepairedError when it reaches a repair.
 func (s *Stream) Run(ctx context.Context, deliver func(Batch) error) error {
+	reading, stop := context.WithCancelCause(ctx)
+	var watching sync.WaitGroup
+	watching.Go(func() { stop(s.repairs.watch(reading)) })
+	err := s.run(reading, s.repairs.marking(deliver))
+	stop(nil)
+	watching.Wait()
+
+	if errors.Is(err, errAtRepair) || errors.Is(context.Cause(reading), errAtRepair) {
+		return cmp.Or(s.repairs.check(), err)
+	}
+	return err
+}
+
+func (s *Stream) run(ctx context.Context, deliver func(Batch) error) error {
 	out := &batcher{Batch: Batch{From: s.start, To: s.start}, deliver: deliver}
 	if err := deliver(out.Batch); err != nil {
 		return err

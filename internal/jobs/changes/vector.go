@@ -35,9 +35,9 @@ func (p Position) vector() vector {
 		return parseVector(p.Shards)
 	}
 	if p.Snapshot {
-		p = Position{Entry: p.Entry}
+		return vector{0: {Entry: p.Entry}}
 	}
-	return vector{0: p}
+	return vector{0: {Entry: p.Entry, Done: p.Done}}
 }
 
 // in returns the position as a cluster of a layout writes it. Error: ErrOtherLog.

@@ -63,6 +63,9 @@ In a sharded cluster, the command reads all shards and keeps each key's changes 
 while slots move. --from then takes now, a time or a position, and oldest as long as no
 part of the log has been deleted.
 
+A stream ends with code 3 at a repair that has replaced the data, because no change
+describes that. Start over with --snapshot, and a new table or position file.
+
 --lost lists the writes that "redoubt promote" has lost, shard by shard, and exits. Run it
 in the former primary region once that has rejoined. If the list is incomplete, the
 command names the missing log entries and exits with code 3.
