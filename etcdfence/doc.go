@@ -36,6 +36,7 @@
 //	shards/<nnnn>/owner              the ID under which this etcd owns the objects, see Claim; never deleted
 //	shards/<nnnn>/snapshotter        ID of the node that is creating a snapshot, on its own lease
 //	shards/<nnnn>/repair             JSON Repair
+//	shards/<nnnn>/gap                JSON Gap, until an operator acknowledges it
 //	shards/<nnnn>/reloading          ID of the differing replica that is reloading, on its own lease
 //	shards/<nnnn>/log/<seq>          one wal entry; seq as 20 decimal digits
 //	shards/<nnnn>/pieces/<seq>-<i>   512 KiB of a large entry, see Pieces; i as 10 digits

@@ -33,13 +33,21 @@ func (n *Node) newInsights() *insights.Collector {
 func (n *Node) reportStatus(q insight.Question) insight.Report {
 	r := insight.Report{Applied: n.committedSeq(), MaxMemory: n.settings.Engine.Memory.Load(), HeadLimit: n.cfg.HeadLimit}
 	var v insight.Vitals
-	if o, away := n.store.Outage(); away {
-		v.StoreError, v.StoreErrorFor = o.Reason(), time.Since(o.Since)
-		r.Troubles = append(r.Troubles, "object storage does not answer: "+o.Reason())
+	p := n.leading.Load()
+	// The outage is read before the result of the check that ends it.
+	v.StoreError, v.StoreErrorFor = storeTrouble(n.store, p)
+	if v.StoreError != "" {
+		r.Troubles = append(r.Troubles, "object storage does not answer: "+v.StoreError)
 	}
-	if missing := n.leading.Load().measure().Missing; missing > 0 {
-		v.MissingEntries = int64(missing)
-		r.Troubles = append(r.Troubles, fmt.Sprintf("object storage has lost %.0f entries of the log: `redoubt status` says how to save the data", missing))
+	if p != nil {
+		missing, checked := p.missingEntries()
+		v.MissingEntries, v.SinceLogCheck = int64(missing), time.Since(checked)
+	}
+	if v.MissingEntries > 0 {
+		r.Troubles = append(r.Troubles, fmt.Sprintf("object storage has lost %d entries of the log: `redoubt status` says how to save the data", v.MissingEntries))
+	}
+	if q.CheckLog {
+		p.requestLogCheck()
 	}
 	if q.Vitals {
 		view := n.engine.Published()
@@ -52,7 +60,7 @@ func (n *Node) reportStatus(q insight.Question) insight.Report {
 		v.DroppedWrites, v.SinceDroppedWrite = n.server.DroppedWrites(), n.server.SinceDroppedWrite()
 		v.LongestWaits = longestWaits(n.engine.Flow.Delays(), n.leading.Load() != nil)
 		v.KeyMismatches = n.engine.Users.Tokens.KeyMismatches(n.engine.Clock.Now())
-		if p := n.leading.Load(); p != nil {
+		if p != nil {
 			v.HeadBytes = p.term.HeadBytes()
 		}
 		if err := n.region.Status().Stalled; err != nil {

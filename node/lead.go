@@ -79,7 +79,7 @@ func (n *Node) lead(ctx context.Context, term *etcdfence.Term) error {
 	duty(n.engine.ExpireLoop)
 	duty(n.engine.EvictLoop)
 	duty(func(ctx context.Context) { n.checkLog(ctx, p) })
-	duty(func(ctx context.Context) { n.scrubbing.run(ctx, &n.cfg, n.store, n.shard, n.log, false) })
+	duty(func(ctx context.Context) { n.scrubbing.run(ctx, n, p) })
 	duty(func(ctx context.Context) { n.raiseLevel(ctx, p) })
 	duty(func(ctx context.Context) { n.manageKeys(ctx, p) })
 	duty(func(ctx context.Context) { n.encryption.roster.store(ctx, term, n.log) })

@@ -27,7 +27,7 @@ func (n *Node) leadStandby(ctx context.Context, term *etcdfence.Term) error {
 
 	var duties sync.WaitGroup
 	duties.Go(func() { n.checkLog(lctx, p) })
-	duties.Go(func() { n.scrubbing.run(lctx, &n.cfg, n.store, n.shard, n.log, true) })
+	duties.Go(func() { n.scrubbing.run(lctx, n, p) })
 	duties.Go(func() { n.verifier.Lead(lctx, term) })
 	duties.Go(func() { n.encryption.roster.store(lctx, term, n.log) })
 	duties.Go(func() { n.upgrade.advanceInStandby(lctx) })

@@ -7,6 +7,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/redoubtdb/redoubt/internal/cadence"
+	"github.com/redoubtdb/redoubt/s3segments"
 	"github.com/redoubtdb/redoubt/snapshot"
 )
 
@@ -23,41 +25,154 @@ func logCheckEvery(segmentAge time.Duration) time.Duration {
 }
 
 // logCheck is what the primary of a term knows of the sealed log in object storage.
-type logCheck struct{ found atomic.Pointer[logState] }
+type logCheck struct {
+	found     atomic.Pointer[logState]
+	requested atomic.Bool // the next look is not to wait for its turn
+	gap       atomic.Bool // etcd has an unacknowledged etcdfence.Gap
+}
 
 // logState is how the last look went.
 type logState struct {
-	loss  *snapshot.Loss // nil: all is there
-	since time.Time      // of the first look that found a loss
+	loss    *snapshot.Loss // nil: all is there
+	since   time.Time      // of the first look that found a loss
+	checked time.Time
 }
 
-// checkLog looks now and then whether a node that starts would get all data, while this
-// node is the primary and says so. That object storage is away is no finding: it leaves
+// uncheckedOutage returns an outage that has ended since the last look. The bucket may have come back without its objects.
+func (c *logCheck) uncheckedOutage(store *s3segments.Store) (s3segments.Outage, bool) {
+	checked := time.Now().Add(-logCheckMax) // an earlier one was the previous primary's to check
+	if s := c.found.Load(); s != nil {
+		checked = s.checked
+	}
+	o := store.PastOutage()
+	return o, o.Ended.After(checked)
+}
+
+// storeTrouble says why object storage cannot be relied on, and for how long it has failed. For a primary, an outage
+// lasts until it has checked the log, because an all-clear invites a restart. On a replica, p is nil.
+func storeTrouble(store *s3segments.Store, p *leadership) (why string, lasted time.Duration) {
+	if o, away := store.Outage(); away {
+		return o.Reason(), time.Since(o.Since)
+	}
+	if p == nil {
+		return "", 0
+	}
+	if o, unchecked := p.check.uncheckedOutage(store); unchecked {
+		return "the log has not been checked since this error: " + o.Reason(), o.Ended.Sub(o.Since)
+	}
+	return "", 0
+}
+
+// requestLogCheck has a primary look at its log within logCheckMin. On a replica, p is nil.
+func (p *leadership) requestLogCheck() {
+	if p != nil {
+		p.check.requested.Store(true)
+	}
+}
+
+// logChecker is the state of checkLog.
+type logChecker struct {
+	n        *Node
+	p        *leadership
+	checker  *snapshot.Checker
+	saver    memorySaver
+	complete time.Time // when the log was last found complete; zero: it is not known to be
+	gapRead  bool      // logCheck.gap has been read from etcd
+}
+
+// checkLog looks now and then whether a node that starts would get all data, while this node is the primary. It
+// reports a loss, records it, and has a node save its memory. That object storage is away is no finding: it leaves
 // what was known.
 func (n *Node) checkLog(ctx context.Context, p *leadership) {
-	checker := snapshot.Open(n.store, n.cfg.Cluster, snapshot.Options{Logger: n.log}).Checker(n.cfg.Shard)
+	c := logChecker{n: n, p: p, checker: openChecker(n), saver: memorySaver{shard: n.shard, log: n.log}}
 	every := logCheckEvery(n.cfg.SegmentAge)
-	var complete time.Time // when the log was last found complete; zero: it is not known to be
-	for pause(ctx, every) == nil {
-		if !n.checkDue(complete) {
-			continue
+	turn := time.NewTimer(every)
+	defer turn.Stop()
+	tick := cadence.NewTicker(logCheckMin)
+	defer tick.Stop()
+	for {
+		select {
+		case <-turn.C:
+			c.takeTurn(ctx)
+			turn.Reset(every)
+		case <-tick.C:
+			c.readGap(ctx)
+			if c.urgent(ctx) {
+				c.look(ctx)
+			}
+		case <-ctx.Done():
+			return
 		}
-		complete = time.Time{}
-		if err := checker.ReadOne(ctx); err != nil {
-			n.log.Debug("cannot read a segment to check it", "err", err)
-		}
-		loss, err := checker.Look(ctx, p.sealedSeq())
-		if err == nil && loss != nil {
-			err = n.stillLeads(ctx, p)
-		}
-		if err != nil {
-			n.log.Debug("cannot check the log in object storage", "err", err)
-			continue
-		}
-		n.noteLog(p, loss)
-		if loss == nil {
-			complete = time.Now()
-		}
+	}
+}
+
+func openChecker(n *Node) *snapshot.Checker {
+	return snapshot.Open(n.store, n.cfg.Cluster, snapshot.Options{Logger: n.log}).Checker(n.cfg.Shard)
+}
+
+// takeTurn is the periodic check, which also reads one segment.
+func (c *logChecker) takeTurn(ctx context.Context) {
+	if c.p.check.gap.Load() {
+		c.gapRead = false // it may have been acknowledged
+	}
+	if !c.n.checkDue(c.complete) {
+		return
+	}
+	if err := c.checker.ReadOne(ctx); err != nil {
+		c.n.log.Debug("cannot read a segment to check it", "err", err)
+	}
+	c.look(ctx)
+}
+
+func (c *logChecker) readGap(ctx context.Context) {
+	if c.gapRead {
+		return
+	}
+	gap, err := c.n.shard.Gap(ctx)
+	if err != nil {
+		return // an outage of etcd is reported elsewhere
+	}
+	c.p.check.gap.Store(gap != nil)
+	c.gapRead = true
+}
+
+// urgent reports whether something has happened that may change the result of a look.
+func (c *logChecker) urgent(ctx context.Context) bool {
+	requested := c.p.check.requested.Swap(false)
+	saved := c.saver.finished(ctx)
+	_, unchecked := c.p.check.uncheckedOutage(c.n.store)
+	return requested || saved || (unchecked && !c.n.segments.Unavailable())
+}
+
+func (c *logChecker) look(ctx context.Context) {
+	n, p := c.n, c.p
+	c.complete = time.Time{}
+	loss, err := c.checker.Look(ctx, p.sealedSeq())
+	if err == nil && loss != nil {
+		err = n.stillLeads(ctx, p)
+	}
+	if err != nil {
+		n.log.Debug("cannot check the log in object storage", "err", err)
+		return
+	}
+
+	n.noteLog(p, loss)
+	if loss == nil {
+		c.complete = time.Now()
+		c.saver.reset()
+		return
+	}
+	if p.standby { // the mirror repairs its bucket
+		return
+	}
+
+	// The record comes first, because the snapshot ends every other sign of the loss.
+	if err := recordGap(ctx, n, p, loss); err != nil {
+		n.log.Warn("cannot record the gap in the log", "err", err)
+		return
+	}
+	if n.cfg.Snapshots.ScrubRate > 0 {
+		c.saver.request(ctx)
 	}
 }
 
@@ -74,7 +189,7 @@ func (n *Node) stillLeads(ctx context.Context, p *leadership) error {
 // noteLog keeps what a look found, and logs where that begins and ends.
 func (n *Node) noteLog(p *leadership, loss *snapshot.Loss) {
 	before := p.check.found.Load()
-	now := &logState{loss: loss}
+	now := &logState{loss: loss, checked: time.Now()}
 	lost := before != nil && before.loss != nil
 	switch {
 	case loss != nil && lost:
@@ -101,19 +216,24 @@ func (n *Node) saveCommand(loss *snapshot.Loss) string {
 	return "redoubt snapshot create --from-node " + from
 }
 
-// missingEntries is for metrics: how many sealed entries a node that starts would miss.
-func (p *leadership) missingEntries() float64 {
-	if s := p.check.found.Load(); s != nil && s.loss != nil {
-		return float64(s.loss.Entries())
+// missingEntries returns how many sealed entries a node that starts would miss, and when that was checked.
+func (p *leadership) missingEntries() (entries uint64, checked time.Time) {
+	s := p.check.found.Load()
+	switch {
+	case s == nil:
+		return 0, time.Time{}
+	case s.loss == nil:
+		return 0, s.checked
 	}
-	return 0
+	return s.loss.Entries(), s.checked
 }
 
 // infoSealedLog tells in INFO what a primary knows of the log in object storage.
 func infoSealedLog(field infoField, n *Node, p *leadership) {
+	_, unchecked := p.check.uncheckedOutage(n.store)
 	s := p.check.found.Load()
 	switch {
-	case s == nil:
+	case s == nil, s.loss == nil && unchecked:
 		field("sealed_log", "unchecked")
 	case s.loss == nil:
 		field("sealed_log", "ok")

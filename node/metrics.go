@@ -33,7 +33,7 @@ func (n *Node) newMetrics() *metrics.Metrics {
 		Lag:               n.lag,
 		DataKey:           n.encryption.floor.Load,
 		Region:            n.region.Status,
-		StoreUp:           func() bool { _, down := n.store.Outage(); return !down },
+		StoreUp:           func() bool { why, _ := storeTrouble(n.store, n.leading.Load()); return why == "" },
 		Snapshots:         n.snapshotter,
 		Scrub:             n.scrubbing.scrubber.Health,
 		EtcdDiffers:       n.scrubbing.etcdDiffers.Load,
@@ -56,8 +56,9 @@ func (p *leadership) measure() metrics.Term {
 	}
 	space, _ := p.term.Space()
 	sealed := p.sealedSeq() // first, because both grow
+	missing, _ := p.missingEntries()
 	return metrics.Term{
 		LeaseLeft: p.term.LeaseLeft(), HeadBytes: p.term.HeadBytes(), QueuedBytes: p.progress.QueuedBytes(), Depth: p.progress.Depth(),
-		Unsealed: p.progress.Committed() - sealed, Missing: p.missingEntries(), Space: space,
+		Unsealed: p.progress.Committed() - sealed, Missing: float64(missing), Gap: p.check.gap.Load(), Space: space,
 	}
 }

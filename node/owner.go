@@ -63,6 +63,9 @@ func (n *Node) watchOwner(ctx context.Context) error {
 		if err := check.StillOwner(ctx, *owner); errors.Is(err, s3segments.ErrNotOwner) {
 			return err
 		}
+		if check.Absent() { // the log may be gone too, and an idle shard checks that rarely
+			n.leading.Load().requestLogCheck()
+		}
 	}
 }
 

@@ -3,7 +3,6 @@ package node
 import (
 	"context"
 	"errors"
-	"log/slog"
 	"sync/atomic"
 	"time"
 
@@ -11,7 +10,6 @@ import (
 	"github.com/redoubtdb/redoubt/internal/etcd/etcdhash"
 	"github.com/redoubtdb/redoubt/internal/history/clusterlog"
 	"github.com/redoubtdb/redoubt/internal/history/scrub"
-	"github.com/redoubtdb/redoubt/s3segments"
 )
 
 // scrubbing is a leader's duty to scrub its shard's objects, and to compare the members of its etcd.
@@ -21,16 +19,20 @@ type scrubbing struct {
 }
 
 // run works until the term's ctx ends. A node without a scrub rate does nothing.
-func (s *scrubbing) run(ctx context.Context, cfg *Config, store *s3segments.Store, shard *etcdfence.Shard, log *slog.Logger, standby bool) {
+func (s *scrubbing) run(ctx context.Context, n *Node, p *leadership) {
+	cfg, shard, log := &n.cfg, n.shard, n.log
 	if cfg.Snapshots.ScrubRate == 0 {
 		return
 	}
 	defer s.etcdDiffers.Store(false)
-	r, c := &s.scrubber, clusterlog.Open(cfg.Etcd, store, nil, cfg.Cluster, log)
+	r, c := &s.scrubber, clusterlog.Open(cfg.Etcd, n.store, nil, cfg.Cluster, log)
 	r.Cluster, r.Shard, r.Interval, r.Rate = c, cfg.Shard, cfg.Snapshots.ScrubInterval, cfg.Snapshots.ScrubRate
 	r.Replace = func(ctx context.Context) error {
-		if standby { // the mirror repairs its bucket
+		if p.standby { // the mirror repairs its bucket
 			return nil
+		}
+		if err := recordAnyGap(ctx, n, p); err != nil {
+			return err
 		}
 		if err := shard.RequestSnapshot(ctx, "scrubbing has found damage in object storage"); !errors.Is(err, etcdfence.ErrRepairRunning) {
 			return err

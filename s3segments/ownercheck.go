@@ -9,7 +9,11 @@ type OwnerCheck struct {
 
 	object ObjectInfo // as listed when owner was read
 	owner  *Owner
+	absent bool
 }
+
+// Absent reports whether the last StillOwner has found no owner record at all, as in a bucket that was emptied.
+func (c *OwnerCheck) Absent() bool { return c.absent }
 
 // OwnerCheck returns a new check of the shard's owner.
 func (s *Shard) OwnerCheck() *OwnerCheck { return &OwnerCheck{shard: s} }
@@ -18,6 +22,7 @@ func (s *Shard) OwnerCheck() *OwnerCheck { return &OwnerCheck{shard: s} }
 func (c *OwnerCheck) StillOwner(ctx context.Context, o Owner) error {
 	reread := c.shard.Unavailable() // reads may be what fails
 	object, generation, err := c.shard.newestOwner(ctx)
+	c.absent = err == nil && generation == 0
 	if err != nil || generation == 0 {
 		return err
 	}

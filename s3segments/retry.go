@@ -240,6 +240,7 @@ func retryable(err error) bool {
 type Outage struct {
 	Since time.Time // the first failure after the last success
 	Err   error     // the last failure
+	Ended time.Time // zero while it lasts
 }
 
 // Reason is the last failure in short, for people: what S3 answered, or what
@@ -269,7 +270,8 @@ func (o Outage) Reason() string {
 type outage struct {
 	mu     sync.Mutex
 	now    *Outage
-	warned bool // a first retry is not worth a warning, a failed request is
+	past   Outage // see PastOutage
+	warned bool   // a first retry is not worth a warning, a failed request is
 }
 
 // Outage returns the outage that goes on; false when the last request
@@ -282,6 +284,16 @@ func (s *Store) Outage() (Outage, bool) {
 		return Outage{}, false
 	}
 	return *s.outage.now, true
+}
+
+// briefOutage is how long the retries of a request that succeeds in the end may take without counting as a past outage.
+const briefOutage = time.Second
+
+// PastOutage returns the last outage that has ended, or the zero value. It leaves out brief ones.
+func (s *Store) PastOutage() Outage {
+	s.outage.mu.Lock()
+	defer s.outage.mu.Unlock()
+	return s.outage.past
 }
 
 func (s *Store) outageGoesOn(err error, failed bool) {
@@ -304,6 +316,10 @@ func (s *Store) outageEnds() {
 	defer o.mu.Unlock()
 	if o.now != nil && o.warned {
 		s.log.Info("object storage is available again", "bucket", s.bucket, "away", time.Since(o.now.Since).Round(time.Millisecond))
+	}
+	if o.now != nil && (o.warned || time.Since(o.now.Since) > briefOutage) {
+		o.past = *o.now
+		o.past.Ended = time.Now()
 	}
 	o.now, o.warned = nil, false
 }

@@ -46,10 +46,10 @@ requirepass: sesame, maxmemory: 64mb, lease-ttl: 60s, segment-age: 100ms, segmen
 
 func (s *site) command(args ...string) testenv.Command { return s.target.BareCommand(args[0], args...) }
 
-func (s *site) startNode(id, metrics string) (*testenv.Process, *redis.Client) {
-	n := s.target.NewNode(s.t, cluster.NodeOptions{ID: id, AZ: id, Lease: time.Minute, Flags: []string{
+func (s *site) startNode(id, metrics string, flags ...string) (*testenv.Process, *redis.Client) {
+	n := s.target.NewNode(s.t, cluster.NodeOptions{ID: id, AZ: id, Lease: time.Minute, Flags: append([]string{
 		"--config", s.config, "--tls-port", fmt.Sprint(testenv.FreePort(s.t)), "--metrics-listen", metrics,
-	}}).Start().AwaitListening()
+	}, flags...)}).Start().AwaitListening()
 	db := redis.NewClient(&redis.Options{Addr: n.Addr, Password: "sesame", MaxRetries: -1, ReadTimeout: patience, ContextTimeoutEnabled: true})
 	s.t.Cleanup(func() { db.Close() })
 	return n.Process, db
@@ -127,7 +127,7 @@ func TestFaultsAreSeen(t *testing.T) {
 	prom, s := startPrometheus(t, targets...), newSite(t)
 	first, db := s.startNode("a", targets[0])
 	write(t, db, 1000)
-	second, next := s.startNode("b", targets[1])
+	second, next := s.startNode("b", targets[1], "--scrub-interval", "0", "--scrub-rate", "0") // it must not repair the log below
 	dev, devDir := s.startDev(targets[2])
 
 	t.Log("all is well")
@@ -141,7 +141,7 @@ func TestFaultsAreSeen(t *testing.T) {
 	write(t, db, 1000)
 	must(t, db.Ping(ctx).Err())
 	prom.fillsDashboard()
-	prom.quiet("NoPrimary", "NoReplica", "TargetDown", "Failover", "WritesRefused", "MemoryFilling", "LogIncomplete", "ObjectStorageAway", "HeadFilling", "EtcdFull")
+	prom.quiet("NoPrimary", "NoReplica", "TargetDown", "Failover", "WritesRefused", "MemoryFilling", "LogIncomplete", "LogGap", "ObjectStorageAway", "HeadFilling", "EtcdFull")
 
 	t.Log("memory is full")
 	must(t, db.ConfigSet(ctx, "maxmemory", "1").Err())
@@ -193,7 +193,7 @@ func TestFaultsAreSeen(t *testing.T) {
 	s.says(3, s.doctor(), "problem +log .*damaged")
 	must(t, os.Remove(segments[0]))
 	s.says(3, s.doctor("--quick"), "problem +log .*--from-node")
-	prom.fires("LogIncomplete")
+	prom.fires("LogIncomplete", "LogGap")
 
 	t.Log("object storage is away, and etcd full")
 	s.s3.Kill()

@@ -28,6 +28,7 @@ func derive(f Facts, checks *[]Check) wire.Health {
 	h := wire.Health{Checked: f.Now.Add(f.Installation.correction()).UTC(), Conditions: []wire.Condition{}, Pending: []wire.Condition{}, Machines: []wire.MachineHealth{}, Clusters: []wire.ClusterHealth{}}
 	all := subject{health: &h, past: history{f.Previous, f.Pending}}
 	all.checks, all.serverless = checks, f.Installation == nil
+	all.clusters = f.clusters()
 	if f.Installation != nil {
 		all.machines = f.Installation.Machines
 		all.noQuorum = !f.Installation.Quorum && !f.Installation.Unreported
@@ -67,6 +68,7 @@ type subject struct {
 	cluster, machine, part string
 
 	machines []Machine // whose probes checkPath reads
+	clusters []*Cluster
 	hosts    map[string]spec.Host
 }
 

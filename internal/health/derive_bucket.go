@@ -30,6 +30,8 @@ func (s subject) checkBucketAccess(n Node, shard admin.ShardStatus) {
 		s.add(condition.BucketUnreachable, critical, "%s cannot access the bucket: %s", n.ID, v.StoreError)
 	case earlier >= 0 && overdue > uploadTime:
 		s.add(condition.BucketUnreachable, critical, "%s", s.past.reported[earlier].Message)
+	case earlier >= 0:
+		s.awaitLogChecks(s.past.reported[earlier])
 	}
 }
 

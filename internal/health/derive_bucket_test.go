@@ -3,6 +3,9 @@ package health
 import (
 	"testing"
 	"time"
+
+	"github.com/redoubtdb/redoubt/etcdfence"
+	"github.com/redoubtdb/redoubt/internal/jobs/admin"
 )
 
 // afterOutage makes the last check report the primary's outage, which a successful request has ended since.
@@ -13,11 +16,34 @@ func (f *fixture) afterOutage() *fixture {
 	return f
 }
 
+// afterServersOutage is afterOutage for one that no node has noticed.
+func (f *fixture) afterServersOutage() *fixture {
+	f.machine.Vitals.BucketError = "x"
+	f.lasting(time.Minute)
+	f.machine.Vitals.BucketError = ""
+	return f
+}
+
 var _ = register([]deriveCase{
 	{"only reads succeed", "critical BucketUnreachable shop", func(f *fixture) { f.afterOutage().shard.SealedAt = now.Add(-30 * time.Second) }},
 	{"requests fail again", "critical BucketUnreachable shop", func(f *fixture) { f.afterOutage().storeFails(time.Second) }},
 	{"uploads fail between reads", "critical BucketUnreachable shop", func(f *fixture) { f.storeFails(time.Second); f.shard.SealedAt = now.Add(-30 * time.Second) }},
 	{"bucket is back", "", func(f *fixture) { f.afterOutage() }},
+	{"bucket is back, log unchecked", "critical BucketUnreachable shop", func(f *fixture) { f.afterOutage().primary.Vitals.SinceLogCheck = time.Hour }},
+	{"bucket is back, log checked", "", func(f *fixture) { f.afterOutage().primary.Vitals.SinceLogCheck = time.Second }},
+	{"bucket is back empty", "critical LogIncomplete shop", func(f *fixture) {
+		f.afterOutage().primary.Vitals.SinceLogCheck, f.primary.Vitals.MissingEntries = time.Second, 1
+	}},
+	{"only a server saw the outage, log unchecked", "critical BucketUnreachable a", func(f *fixture) { f.afterServersOutage().primary.Vitals.SinceLogCheck = time.Hour }},
+	{"only a server saw the outage, log checked", "", func(f *fixture) { f.afterServersOutage().primary.Vitals.SinceLogCheck = time.Second }},
+	{"old check without an outage", "", func(f *fixture) { f.primary.Vitals.SinceLogCheck = time.Hour }},
+	{"only status has seen the loss", "critical LogIncomplete shop", func(f *fixture) {
+		f.AddBucketFindings(&admin.Status{Cluster: "shop", Shards: []admin.ShardStatus{{Missing: &admin.Loss{}}}})
+	}},
+	{"only status has seen the outage", "critical BucketUnreachable shop", func(f *fixture) {
+		f.AddBucketFindings(&admin.Status{Cluster: "shop", SnapshotsError: "x"})
+	}},
+	{"unacknowledged gap", "warning LogGap shop", func(f *fixture) { f.shard.Gap = &etcdfence.Gap{First: 1, Last: 2, Found: now} }},
 	{"bucket is back, with short segments", "", func(f *fixture) {
 		f.afterOutage().shard.SealedAt, f.primary.Vitals.SegmentAge = now.Add(-3*time.Second), time.Second
 	}},

@@ -110,6 +110,7 @@ func (s subject) checkShard(c Cluster, shard admin.ShardStatus) {
 		}
 	}
 	s.checkVerification(shard)
+	s.checkGap(shard)
 }
 
 func (s subject) checkPrimary(r insight.Report, shard admin.ShardStatus) {

@@ -177,6 +177,9 @@ func (s subject) checkVitals(v Vitals) {
 	} else if !v.BucketChecked {
 		s.in("bucket").add(condition.ReportMissing, unknown, "server %s has not checked the bucket yet", s.machine)
 	}
+	if earlier := slices.IndexFunc(s.past.reported, s.isServersOutage); earlier >= 0 && v.BucketError == "" {
+		s.awaitLogChecks(s.past.reported[earlier])
+	}
 	if v.WebhookError != "" {
 		s.add(condition.WebhookFailing, warning, "server %s cannot deliver notifications to the webhook: %s", s.machine, v.WebhookError)
 	}

@@ -27,6 +27,7 @@ type cluster struct {
 	listen string
 	health string
 	s3     *objectserver.Server
+	etcd   *stores.Etcd // set by newEtcd
 }
 
 func newCluster(t *testing.T) *cluster {
@@ -66,7 +67,8 @@ lease-ttl: %v
 // newEtcd gives the cluster an etcd that knows nothing.
 func (c *cluster) newEtcd(t *testing.T) {
 	t.Helper()
-	c.writeConfig(t, "etcd: "+stores.StartEtcd(t, 1, stores.EtcdOptions{}).Endpoints()[0]+"\n")
+	c.etcd = stores.StartEtcd(t, 1, stores.EtcdOptions{})
+	c.writeConfig(t, "etcd: "+c.etcd.Endpoints()[0]+"\n")
 }
 
 func (c *cluster) writeConfig(t *testing.T, more string) {

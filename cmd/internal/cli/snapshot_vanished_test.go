@@ -2,6 +2,7 @@ package cli
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
@@ -14,6 +15,7 @@ import (
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/clitest"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/exit"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/walcmd"
+	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 	"github.com/redoubtdb/redoubt/s3segments"
 )
@@ -36,6 +38,7 @@ func TestVerifyNoticesVanishedSnapshots(t *testing.T) {
 	c := newCluster(t)
 	_, _, stop := c.run(t)
 	defer stop()
+	release := c.holdSnapshotLock(t) // or the node would replace what is lost
 
 	own := []string{"--config", c.config}
 	bucket := []string{"--cluster", "shop", "--shard", "2", "--store-endpoint", c.s3.URL(), "--store-path-style", "--store"}
@@ -104,6 +107,36 @@ func TestVerifyNoticesVanishedSnapshots(t *testing.T) {
 	}
 	expect(exit.NotFound, "snapshot verify", archive, "has neither a snapshot nor a log")
 	expect(exit.NotFound, "snapshot verify", archiveWithEtcd, "no snapshot has entries 1 to")
+
+	t.Log("the node saves its memory, and a warning stays until it is acknowledged")
+	awaitStatus := func(want, not string) {
+		t.Helper()
+		testenv.Eventually(t, testenv.Patience, "status shows "+want, func(context.Context) error {
+			if stdout, _, _ := cli(t, "status", "--config", c.config); !strings.Contains(stdout, want) || strings.Contains(stdout, not) {
+				return errors.New(stdout)
+			}
+			return nil
+		})
+	}
+	awaitStatus("LogGap", "Health: ok")
+	expect(exit.NotFound, "verify --acknowledge-gap", own, "was not acknowledged")
+	release()
+	awaitStatus("LogGap", "LogIncomplete")
+	expect(exit.Usage, "verify --acknowledge-gap --only memory", own, "omit --only memory")
+	expect(exit.OK, "verify --acknowledge-gap", own, "Acknowledged the gap in the log of shard 2")
+	awaitStatus("Health", "LogGap")
+}
+
+// holdSnapshotLock keeps the node from creating snapshots.
+func (c *cluster) holdSnapshotLock(t *testing.T) (release func()) {
+	t.Helper()
+	lock, err := etcdfence.Open(c.etcd.Client(t), "shop", 2, etcdfence.Options{}).BecomeSnapshotter(t.Context(), "test")
+	if err != nil {
+		t.Fatal(err)
+	}
+	release = sync.OnceFunc(lock.Close)
+	t.Cleanup(release)
+	return release
 }
 
 // Until its first upload, a cluster is known only to etcd, and is healthy without a snapshot.

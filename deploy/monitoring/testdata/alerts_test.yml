@@ -67,6 +67,18 @@ tests:
         eval_time: 1m
         exp_samples: [{labels: '{cluster="bad"}', value: 1}]
 
+  - name: LogGap
+    interval: 1m
+    input_series:
+      - {series: 'redoubt_sealed_log_gap{job="redoubt",instance="bad-a",cluster="bad",node="a"}', values: 0 1x90}
+      - {series: 'redoubt_sealed_log_gap{job="redoubt",instance="good-a",cluster="good",node="a"}', values: 0x90}
+    promql_expr_test:
+      - expr: group by (cluster) (ALERTS{alertname="RedoubtLogGap",alertstate="firing"})
+        eval_time: 0m
+      - expr: group by (cluster) (ALERTS{alertname="RedoubtLogGap",alertstate="firing"})
+        eval_time: 1m
+        exp_samples: [{labels: '{cluster="bad"}', value: 1}]
+
   - name: PrimaryDiffers
     interval: 1m
     input_series:

@@ -71,8 +71,13 @@ func (c Cluster) Overview(ctx context.Context) (*Status, []etcdfence.NodeInfo, e
 	for i := range status.Shards {
 		if shard := &status.Shards[i]; shard.EtcdError == "" {
 			reads.Go(func() error {
-				st, err := c.Shard(shard.Shard).Fence.State(ctx)
+				fence := c.Shard(shard.Shard).Fence
+				st, err := fence.State(ctx)
+				if err != nil {
+					return err
+				}
 				shard.setState(st)
+				shard.Gap, err = fence.Gap(ctx)
 				return err
 			})
 		}

@@ -58,6 +58,8 @@ type ShardStatus struct {
 	// Reach is the earliest point that can be restored; nil if there is none or it is unknown.
 	Reach   *snapshot.Reach `json:"restorable_from"`
 	Missing *Loss           `json:"missing,omitempty"`
+	// Gap is a present or earlier loss that no operator has acknowledged.
+	Gap *etcdfence.Gap `json:"gap,omitempty"`
 	// Scrub is nil if the shard's objects have never been scheduled for scrubbing.
 	Scrub *scrub.Status `json:"scrub,omitempty"`
 	// Unreplayable are exceptions to Reach, which repairs have left.
@@ -232,6 +234,9 @@ func (s Shard) readStatus(ctx context.Context, r *ShardStatus, nodes []etcdfence
 		return err
 	}
 	r.setState(st)
+	if r.Gap, err = s.Fence.Gap(ctx); err != nil {
+		return err
+	}
 	if r.HeadBytes, err = s.Fence.HeadBytes(ctx); err != nil {
 		return err
 	}

@@ -48,6 +48,7 @@ func (c *Checkup) Facts(ctx context.Context, state home.State, only string) heal
 			delete(c.observers, name)
 			return used[name]
 		})
+		f.RequestLogChecks(ctx, used)
 	}
 	c.Release()
 	c.observers = used

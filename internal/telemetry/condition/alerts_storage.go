@@ -26,7 +26,14 @@ var storageAlerts = []Alert{
 		Expr:    `redoubt_sealed_log_missing_entries > 0`,
 		Summary: "Part of the log of {{ $labels.cluster }} is missing from object storage, as seen by node {{ $labels.node }}",
 		Description: "Do not restart nodes: they could not load the data again. " +
-			"Stop whatever is deleting objects, then run the `redoubt snapshot create --from-node NODE` command that `redoubt status` prints.",
+			"Stop whatever is deleting objects. Unless a node saves its memory within minutes, run the `redoubt snapshot create --from-node NODE` command that `redoubt status` prints.",
+	},
+	{
+		Name: "RedoubtLogGap", Code: LogGap, Severity: Warning,
+		When:        "A primary reports a gap that is not acknowledged.",
+		Expr:        `redoubt_sealed_log_gap > 0`,
+		Summary:     "Object storage has lost part of the log of {{ $labels.cluster }}, so earlier moments may not be restorable",
+		Description: "Find and stop whatever has deleted or damaged objects. Then run `redoubt verify --acknowledge-gap`.",
 	},
 	{
 		Name: "RedoubtStorageDamaged", Code: StorageDamaged, Severity: Critical,

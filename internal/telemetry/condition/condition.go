@@ -42,6 +42,7 @@ const (
 	SealingStalled      = "SealingStalled"
 	HeadFilling         = "HeadFilling"
 	LogIncomplete       = "LogIncomplete"
+	LogGap              = "LogGap"
 	MemoryDiffers       = "MemoryDiffers"
 	MoveMismatch        = "MoveMismatch"
 	VerificationOverdue = "VerificationOverdue"

@@ -5,9 +5,10 @@ import "time"
 // storageRows are the conditions of the bucket, the backups and the second region.
 var storageRows = []Row{
 	{
-		Code:   BucketUnreachable,
-		Area:   AreaStore,
-		Levels: []Level{{Severity: Critical, When: "A server cannot read the bucket, or the requests of a node have failed for " + Span(StoreErrorGrace) + "."}},
+		Code: BucketUnreachable,
+		Area: AreaStore,
+		Levels: []Level{{Severity: Critical, When: "A server cannot read the bucket, or the requests of a node have failed for " + Span(StoreErrorGrace) + ". " +
+			"It lasts until the primaries have checked that the bucket still has their logs."}},
 		Impact: "Nothing at first. Writes fail with `-LOGFULL` once the log head is full, and no node can start. No acknowledged write is lost. " +
 			"If only one server is affected, its [roles move to the others](automatic-moves.md#one-machine-cannot-reach-the-bucket).",
 		Advice: "Do not restart nodes. Check the network, the bucket's policy and the access keys. To replace the keys, run `redoubt server set --access-keys FILE`.",
@@ -58,18 +59,33 @@ var storageRows = []Row{
 		Area:   AreaLog,
 		Levels: []Level{{Severity: Critical, When: "The bucket lacks log entries that a starting node would need."}},
 		Impact: "Nothing while the nodes run. No node could restart, so their memory may be the last copy of the data.",
-		Advice: "Do not restart nodes, and stop whatever is deleting objects. `redoubt status` prints the command that saves the data.",
+		Advice: "Do not restart nodes, and stop whatever is deleting objects. Unless this is a standby, a node saves its memory by itself. " +
+			"If this lasts, `redoubt status --cluster {cluster}` prints the command that saves the data.",
 		Steps: []string{
 			"**Do not restart nodes.**",
 			"Stop whatever is deleting objects, such as a lifecycle rule on the bucket.",
-			"Run `redoubt status --cluster {cluster}`, which lists the missing entries and names a suitable node.",
+			"Wait for the snapshot that a node saves from its memory. If the condition ends, continue with [LogGap](#loggap). " +
+				"No node does that in a standby, or if the nodes' data differs. A node that has tried logs `the repair failed` with the reason.",
+			"Otherwise run `redoubt status --cluster {cluster}`, which lists the missing entries and names a suitable node.",
 			"On that node's machine, run `redoubt snapshot create --cluster {cluster} --from-node NODE` to [save its memory](disaster-recovery.md#save-a-nodes-memory). " +
 				"If no node is running, restore the objects from bucket versions or from a copy instead.",
-			"Run `redoubt verify --cluster {cluster} --only storage`, which records the gap. Until then, the restore window still includes moments that cannot be restored.",
-			"If the whole bucket was emptied, also [restart the cluster](disaster-recovery.md#if-the-whole-bucket-was-emptied) once the condition has ended.",
+		},
+		Done: "`redoubt status` no longer shows `LogIncomplete`, which takes up to two minutes. [LogGap](#loggap) remains.",
+	},
+	{
+		Code:   LogGap,
+		Area:   AreaLog,
+		Levels: []Level{{Severity: Warning, When: "The bucket has lacked log entries that a starting node needed, and no operator has acknowledged that."}},
+		Impact: "Once a node has saved its memory, the current data is safe. Moments from the gap up to that snapshot cannot be restored, and change streams cannot cross the gap.",
+		Advice: "Find and stop whatever has deleted or damaged objects. Then run `redoubt verify --cluster {cluster} --acknowledge-gap`.",
+		Steps: []string{
+			"If [LogIncomplete](#logincomplete) is reported too, follow that first.",
+			"Find and stop whatever has deleted or damaged objects, such as a lifecycle rule on the bucket. If you have bucket versions or a copy, restore the objects from there.",
+			"If the whole bucket was emptied, [restart the cluster](disaster-recovery.md#if-the-whole-bucket-was-emptied).",
+			"Run `redoubt verify --cluster {cluster} --acknowledge-gap`. It also takes the moments that cannot be restored out of the restore window.",
 			"When you no longer need the snapshots from before the gap, [remove them](disaster-recovery.md#log-segments-are-missing), so that garbage collection can continue.",
 		},
-		Done: "`redoubt status` no longer shows `LogIncomplete`, which takes up to two minutes.",
+		Done: "`redoubt status` no longer shows `LogGap`.",
 	},
 	{
 		Code: BucketUnsafe,

@@ -19,6 +19,9 @@ type Vitals struct {
 	StandbyError   string `json:"standby_error,omitempty"` // why a standby cannot follow its bucket
 	// StoreErrorFor is how long StoreError has lasted.
 	StoreErrorFor time.Duration `json:"store_error_for_ns,omitempty"`
+	// SinceLogCheck is the age of MissingEntries, and the longest duration before the term's first check. Replicas and
+	// older nodes omit it.
+	SinceLogCheck time.Duration `json:"since_log_check_ns,omitempty"`
 
 	// FilesLimitClients is set if the limit of open files allows no higher MaxClients.
 	FilesLimitClients bool `json:"files_limit_clients,omitempty"`

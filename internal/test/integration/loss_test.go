@@ -13,10 +13,10 @@ import (
 
 // TestLostSegment: a segment that no snapshot covers is deleted while nodes run. The
 // primary says so before a restart would show it, and the data is saved from a replica's
-// memory.
+// memory. Without a scrub rate, the nodes leave that to the operator.
 func TestLostSegment(t *testing.T) {
 	t.Parallel()
-	c := startCluster(t, 2, cluster.NodeOptions{Flags: []string{"--segment-age", "50ms"}})
+	c := startCluster(t, 2, cluster.NodeOptions{Flags: []string{"--segment-age", "50ms", "--scrub-interval", "0", "--scrub-rate", "0"}})
 	primary := c.Primary()
 	db := c.Dial(primary.Addr)
 	defer db.Close()

@@ -153,7 +153,7 @@ func (in *installation) loseSegment(t *testing.T) {
 		t.Fatalf("no segments: %v", err)
 	}
 	check(t, os.Remove(slices.Max(segments)))
-	in.awaitCondition(t, "LogIncomplete")
+	in.awaitCondition(t, "LogGap") // LogIncomplete ends as soon as a node has saved its memory
 	host, replica := in.findNode(t, "shop", "replica")
 	in.follow(t, memorySection, prompts{"a": host}, "NODE", replica)
 	in.follow(t, restartSection, in.all())

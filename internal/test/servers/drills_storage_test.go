@@ -13,6 +13,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/base/backoff"
 	"github.com/redoubtdb/redoubt/internal/telemetry/condition"
 	"github.com/redoubtdb/redoubt/internal/test/cluster"
@@ -129,15 +130,31 @@ func TestDrillLogIncomplete(t *testing.T) {
 	t.Parallel()
 	r := newRig(t)
 	r.a.awaitSealed()
+	// While the test has the lock, no node can save its memory by itself.
+	var lock *etcdfence.Snapshotter
+	shard := etcdfence.Open(r.a.dialEtcd(), "shop", 0, etcdfence.Options{})
+	testenv.Eventually(t, patience, "the snapshot lock", func(context.Context) (err error) {
+		lock, err = shard.BecomeSnapshotter(t.Context(), "test")
+		return err
+	})
+	release := sync.OnceFunc(lock.Close)
+	defer release()
 	for _, file := range r.objects("segments/*.seg") {
 		must(t, os.Remove(file))
 	}
-	r.app.write(r.a) // an idle shard checks its log less often
+	r.a.says(0, "status --cluster shop", "no node could restart", "Health: critical") // whether or not the primary has noticed
+	r.app.write(r.a)                                                                  // an idle shard checks its log less often
 
 	d := runbooks.Await(t, r.a.Command, condition.LogIncomplete)
 	_, node, _ := strings.Cut(d.Run("redoubt status --cluster"), "--from-node ")
 	node, _, _ = strings.Cut(node, "`")
 	d.Run("redoubt snapshot create", "NODE", node)
+	release()
+	d.Finish()
+
+	r.a.says(0, "status", condition.LogGap)
+	d = runbooks.Follow(t, r.a.Command, condition.LogGap, "shop", "")
+	contains(t, d.Run("redoubt verify"), "Acknowledged")
 	d.Finish()
 	r.survivesPowerFailure()
 }

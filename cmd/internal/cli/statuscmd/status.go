@@ -74,7 +74,7 @@ Nodes report their applied entry once per second, so it can lag by that much.
 		err = errors.Join(err, r.addSharding(cmd.Context(), s.Cluster(), sample), r.addRegion(cmd.Context(), s.Etcd))
 		if s.OnServer {
 			var unchecked error
-			r.Health, unchecked = serverHealth(cmd.Context(), s.Conn.Cluster)
+			r.Health, unchecked = serverHealth(cmd.Context(), st)
 			err = errors.Join(err, unchecked)
 		} else {
 			r.Health = clusterHealth(cmd.Context(), cluster, st, s.Select(target.AllUnlessSet), err != nil)

@@ -12,19 +12,26 @@ import (
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/output"
 	"github.com/redoubtdb/redoubt/control/wire"
 	"github.com/redoubtdb/redoubt/internal/health"
+	"github.com/redoubtdb/redoubt/internal/jobs/admin"
 	"github.com/redoubtdb/redoubt/internal/server/home"
 	"github.com/redoubtdb/redoubt/internal/server/operator"
 )
 
-// serverHealth checks this server's installation: its machines, and all clusters unless only names one.
-func serverHealth(ctx context.Context, only string) (*wire.Health, error) {
+// serverHealth checks this server's installation: its machines, and all clusters unless it is given the status of one.
+func serverHealth(ctx context.Context, status *admin.Status) (*wire.Health, error) {
 	in, err := operator.Open(ctx, home.Find())
 	if err != nil {
 		return nil, err
 	}
 	defer in.Close()
-	h := health.Derive(in.HealthFacts(ctx, only))
-	if state, _ := h.OfCluster(only); only != "" && state.Compare(h.State) > 0 {
+	if status == nil {
+		return new(health.Derive(in.HealthFacts(ctx, ""))), ctx.Err()
+	}
+
+	facts := in.HealthFacts(ctx, status.Cluster)
+	facts.AddBucketFindings(status)
+	h := health.Derive(facts)
+	if state, _ := h.OfCluster(status.Cluster); state.Compare(h.State) > 0 {
 		h.State = state // the cluster was not checked
 	}
 	return &h, ctx.Err()
@@ -33,7 +40,7 @@ func serverHealth(ctx context.Context, only string) (*wire.Health, error) {
 // showInstallation is `redoubt status` without a cluster.
 func showInstallation(cmd *cobra.Command, asJSON bool) error {
 	w := cmd.OutOrStdout()
-	h, err := serverHealth(cmd.Context(), "")
+	h, err := serverHealth(cmd.Context(), nil)
 	if err != nil {
 		return err
 	} else if asJSON {

@@ -18,6 +18,8 @@ type report struct {
 	OK      bool             `json:"ok"`
 	Memory  []memoryReport   `json:"memory,omitempty"`
 	Storage []admin.Scrubbed `json:"storage,omitempty"`
+	// Acknowledged is set by --acknowledge-gap.
+	Acknowledged []acknowledgedGap `json:"acknowledged_gaps,omitempty"`
 }
 
 // New returns the command.
@@ -35,11 +37,15 @@ Before that, the command reads every snapshot and segment in the bucket and comp
 with its checksum, which needs no running node. Without --shard, it also waits until each
 mirror has done the same. Findings are recorded, and nodes and mirrors then repair them.
 
+After the bucket has lost part of a log, health warns with LogGap. --acknowledge-gap
+verifies only storage, and ends that warning for each shard that a node could load again.
+
 ` + exit.Help,
-		Example: "  redoubt verify\n  redoubt verify --cluster shop --json",
+		Example: "  redoubt verify\n  redoubt verify --cluster shop --json\n  redoubt verify --cluster shop --acknowledge-gap",
 	}
 	asJSON := output.AddJSONFlag(cmd)
 	only := cmd.Flags().String("only", "", "verify only memory, or only storage")
+	acknowledge := cmd.Flags().Bool("acknowledge-gap", false, "verify only storage, and end the warning about lost log entries")
 	t := target.AddFlags(cmd)
 	cmd.RunE = target.Run(t, func(cmd *cobra.Command, s *target.Session, _ []string) (err error) {
 		var r report
@@ -47,22 +53,27 @@ mirror has done the same. Findings are recorded, and nodes and mirrors then repa
 		if *only != "" && *only != "memory" && *only != "storage" {
 			return usage.Errorf(cmd, "--only must be memory or storage, not %q", *only)
 		}
+		if *acknowledge && *only == "memory" {
+			return usage.Errorf(cmd, "--acknowledge-gap verifies storage: omit --only memory")
+		}
 		if _, err := s.State(cmd.Context()); err != nil {
 			if t, _ := s.Fence().Topology(cmd.Context()); t == nil { // otherwise the shard may have been removed
 				return err
 			}
 		}
-		if *only != "memory" {
+		if *acknowledge {
+			r.Storage, r.Acknowledged, storageErr = acknowledgeGaps(cmd, s)
+		} else if *only != "memory" {
 			r.Storage, storageErr = verifyStorage(cmd, s)
 		}
-		if *only != "storage" {
+		if *only != "storage" && !*acknowledge {
 			r.Memory, err = verifyMemory(cmd, s)
 		}
 		err = errors.Join(err, storageErr)
 		if r.OK = err == nil; *asJSON {
 			return errors.Join(err, output.JSON(cmd.OutOrStdout(), r))
 		}
-		return errors.Join(err, printMemory(cmd.OutOrStdout(), r.Memory), printStorage(cmd.OutOrStdout(), r.Storage))
+		return errors.Join(err, printMemory(cmd.OutOrStdout(), r.Memory), printStorage(cmd.OutOrStdout(), r.Storage), printAcknowledged(cmd.OutOrStdout(), r.Acknowledged))
 	})
 	return cmd
 }

@@ -68,6 +68,7 @@ type Term struct {
 	Depth       int     // appends that may be in flight
 	Unsealed    uint64  // committed entries that are in no segment yet
 	Missing     float64 // sealed entries that object storage has lost
+	Gap         bool    // such a loss has not been acknowledged
 	Space       etcdfence.Space
 }
 

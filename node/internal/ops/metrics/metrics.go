@@ -64,6 +64,12 @@ func New(r prometheus.Registerer, cfg Config, env Env) *Metrics {
 	gauge("append_depth", "Appends that may be in flight at once; 0 on a replica.", func() float64 { return float64(env.Term().Depth) })
 	gauge("seal_lag_entries", "Committed entries that are not yet sealed to object storage.", func() float64 { return float64(env.Term().Unsealed) })
 	gauge("sealed_log_missing_entries", "Entries that were trimmed from etcd and are missing from object storage.", func() float64 { return env.Term().Missing })
+	gauge("sealed_log_gap", "1 on the primary from a loss of log entries until an operator acknowledges it.", func() float64 {
+		if env.Term().Gap {
+			return 1
+		}
+		return 0
+	})
 	gauge("role", "1 on the primary, 0 on a replica, -1 while loading.", func() float64 {
 		switch env.Role() {
 		case engine.Primary:

@@ -1,0 +1,120 @@
+package node
+
+import (
+	"errors"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/redoubtdb/redoubt/etcdfence"
+	"github.com/redoubtdb/redoubt/internal/history/scrub"
+	"github.com/redoubtdb/redoubt/internal/telemetry/insight"
+	"github.com/redoubtdb/redoubt/internal/test/sim/fabric"
+	"github.com/redoubtdb/redoubt/internal/test/sim/mems3"
+	"github.com/redoubtdb/redoubt/s3segments"
+)
+
+// sealedShard returns a primary whose only write is sealed, and whose next periodic check of the log is minutes away.
+func (s simulated) sealedShard(scrubRate int64) (n *Node, stop func()) {
+	cfg := s.config("n1")
+	cfg.Snapshots.ScrubRate = scrubRate
+	n, stop = beginNode(s.t, cfg)
+	waitRole(s.t, n, RolePrimary)
+	s.ask(n, "SET counter 41")
+	time.Sleep(20 * time.Minute) // of virtual time
+	awaitLogCheck(n)
+	return n, stop
+}
+
+func vitalsOf(n *Node) *insight.Vitals { return n.reportStatus(insight.Question{Vitals: true}).Vitals }
+
+func awaitLogCheck(n *Node) {
+	for vitalsOf(n).SinceLogCheck > 2*time.Second {
+		time.Sleep(time.Second)
+	}
+}
+
+func (s simulated) deleteObjects(prefix string) {
+	s.t.Helper()
+	store := s.config("operator").Store
+	var keys []string
+	err := store.List(s.t.Context(), prefix, func(o s3segments.ObjectInfo) error {
+		keys = append(keys, o.Key)
+		return nil
+	})
+	if err := errors.Join(err, store.Delete(s.t.Context(), keys...)); err != nil || len(keys) == 0 {
+		s.t.Fatalf("deleted %v: %v", keys, err)
+	}
+}
+
+func TestOutageLastsUntilTheLogIsChecked(t *testing.T) {
+	simulate(t, func(t *testing.T, s simulated) {
+		n, _ := s.sealedShard(0)
+		s.deleteObjects("shards/0000/segments/")
+		heal := s.world.Fabric.Add(fabric.Rule{To: mems3.Host, Effect: fabric.Refuse})
+		if _, err := n.segments.List(t.Context()); err == nil {
+			t.Fatal("the bucket answers")
+		}
+		heal()
+		if _, err := n.segments.List(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+
+		for ended := time.Now(); ; time.Sleep(10 * time.Millisecond) {
+			v := vitalsOf(n)
+			if v.MissingEntries > 0 {
+				break
+			}
+			if v.StoreError == "" || time.Since(ended) > 5*time.Second {
+				t.Fatalf("%v after the outage: %+v", time.Since(ended), v)
+			}
+		}
+		if v := vitalsOf(n); v.StoreError != "" {
+			t.Errorf("after the check: %s", v.StoreError)
+		}
+	})
+}
+
+func TestHealthCheckCanAskForALogCheck(t *testing.T) {
+	simulate(t, func(t *testing.T, s simulated) {
+		n, _ := s.sealedShard(0)
+		s.deleteObjects("shards/0000/segments/")
+		n.reportStatus(insight.Question{CheckLog: true})
+		time.Sleep(2 * logCheckMin)
+		if v := vitalsOf(n); v.MissingEntries == 0 {
+			t.Errorf("%+v", v)
+		}
+	})
+}
+
+func TestEmptiedBucketIsRefilledFromMemory(t *testing.T) {
+	simulate(t, func(t *testing.T, s simulated) {
+		n, stop := s.sealedShard(scrub.DefaultRate)
+		s.deleteObjects("shards/")
+		time.Sleep(ownerCheckEvery + 15*time.Second)
+		if v := vitalsOf(n); v.MissingEntries > 0 || !n.leading.Load().measure().Gap {
+			t.Fatalf("the loss was not both noticed and made up for: %+v", v)
+		}
+		stop()
+
+		n = s.start(nil)
+		if got := s.ask(n, "INCR counter"); !strings.HasPrefix(got, ":42") {
+			t.Errorf("after the restart: %q", got)
+		}
+		awaitTrue(t, "the new primary to report the gap", func() bool { return n.leading.Load().measure().Gap })
+		gap, err := n.shard.Gap(t.Context())
+		if err != nil || gap == nil || gap.First != 1 {
+			t.Fatalf("%+v, %v", gap, err)
+		}
+		if err := n.shard.AcknowledgeGap(t.Context(), etcdfence.Gap{First: 1}); !errors.Is(err, etcdfence.ErrGapChanged) {
+			t.Fatalf("the acknowledgement of a smaller gap: %v", err)
+		}
+		if err := n.shard.AcknowledgeGap(t.Context(), *gap); err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(logCheckMax + 2*logCheckMin)
+		if n.leading.Load().measure().Gap {
+			t.Error("the gap is still reported")
+		}
+	})
+}

@@ -1,0 +1,66 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"time"
+
+	"github.com/redoubtdb/redoubt/etcdfence"
+	"github.com/redoubtdb/redoubt/internal/history/scrub"
+	"github.com/redoubtdb/redoubt/snapshot"
+)
+
+// recordGap stores the warning that outlasts a loss.
+func recordGap(ctx context.Context, n *Node, p *leadership, loss *snapshot.Loss) error {
+	if err := n.shard.RecordGap(ctx, loss.Missing[0].First, loss.Last()); err != nil {
+		return err
+	}
+	p.check.gap.Store(true)
+	return nil
+}
+
+// recordAnyGap is for a scrub, whose snapshot could make up for a loss before checkLog has noticed it.
+func recordAnyGap(ctx context.Context, n *Node, p *leadership) error {
+	loss, err := openChecker(n).Look(ctx, p.sealedSeq())
+	if err != nil {
+		return err
+	}
+	if loss == nil {
+		return nil
+	}
+	return recordGap(ctx, n, p, loss)
+}
+
+// memorySaver asks for a snapshot from a node's memory while the log is incomplete. It belongs to one goroutine.
+type memorySaver struct {
+	shard *etcdfence.Shard
+	log   *slog.Logger
+
+	retry   scrub.Backoff
+	waiting bool // for the outcome of a request
+}
+
+// request asks for a snapshot, unless one is being made or the last attempt is too recent.
+func (s *memorySaver) request(ctx context.Context) {
+	if s.waiting || !s.retry.Ready(0, time.Now()) {
+		return
+	}
+	err := s.shard.RequestSnapshot(ctx, "part of the log is missing from object storage")
+	if err != nil && !errors.Is(err, etcdfence.ErrRepairRunning) {
+		s.log.Warn("cannot request a snapshot from memory", "err", err)
+	}
+	s.waiting = err == nil
+}
+
+// finished reports, once, that the requested snapshot is published or has failed.
+func (s *memorySaver) finished(ctx context.Context) bool {
+	if !s.waiting || publishingSnapshot(ctx, s.shard) {
+		return false
+	}
+	s.waiting = false
+	return true
+}
+
+// reset lets the next loss be saved at once.
+func (s *memorySaver) reset() { s.retry, s.waiting = scrub.Backoff{}, false }
