@@ -495,8 +495,17 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "Part of the log of {{ $labels.cluster }} is missing from object storage, as seen by node {{ $labels.node }}"
-          description: "Do not restart nodes: they could not load the data again. Stop whatever is deleting objects, then run the `redoubt snapshot create --from-node NODE` command that `redoubt status` prints."
+          description: "Do not restart nodes: they could not load the data again. Stop whatever is deleting objects. Unless a node saves its memory within minutes, run the `redoubt snapshot create --from-node NODE` command that `redoubt status` prints."
           runbook: "docs/operating/runbooks.md#logincomplete"
+
+      - alert: RedoubtLogGap
+        expr: |
+          redoubt_sealed_log_gap > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "Object storage has lost part of the log of {{ $labels.cluster }}, so earlier moments may not be restorable"
+          description: "Find and stop whatever has deleted or damaged objects. Then run `redoubt verify --acknowledge-gap`."
+          runbook: "docs/operating/runbooks.md#loggap"
 
       - alert: RedoubtStorageDamaged
         expr: |
