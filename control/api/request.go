@@ -138,7 +138,18 @@ func (a *API) work(r *request, route route) (out reply, err error) {
 		return reply{}, err
 	}
 	defer done()
+	if route.changes() && r.URL.RawQuery != "" {
+		return reply{}, refuseQuery(r.URL.RawQuery)
+	}
 	return route.handle(r)
+}
+
+// refuseQuery answers a change that has a query. No such route has parameters, and a client that sends ?dry_run=true
+// does not expect the change to be made.
+func refuseQuery(query string) error {
+	first, _, _ := strings.Cut(query, "&")
+	name, _, _ := strings.Cut(first, "=")
+	return malformed("unknown parameter %.40q, so nothing was changed: options belong in the body, and plan-update and plan-delete are the dry runs", name)
 }
 
 // send answers, and returns the status.

@@ -14,6 +14,9 @@ type route struct {
 	handle       handler
 }
 
+// changes is false for a route that reads, and for the one without a method, which answers unknown paths.
+func (r route) changes() bool { return r.method != http.MethodGet && r.method != "" }
+
 // handler answers a request: with a status and a value, or with an error.
 type handler func(*request) (reply, error)
 
