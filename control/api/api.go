@@ -80,8 +80,8 @@ type Access struct {
 	OwnKMSKeyARN string
 	// DefaultsVersion is given to new clusters that name none and have no source. 0 selects that of the store.Founding.
 	DefaultsVersion int
-	// FinalSnapshots gives a temporary snapshot to deletions that ask for the default.
-	FinalSnapshots bool
+	// NoFinalSnapshots deletes a cluster without a final snapshot unless the request names one.
+	NoFinalSnapshots bool
 	// ChangesMemory bounds what the streams of changes hold together (changes.Budget).
 	ChangesMemory bytesize.Size
 	// MirrorStores are the only stores of other regions that clusters may name.

@@ -64,6 +64,11 @@ func (a *API) clusters() *endpoint[spec.Cluster, spec.Cluster, spec.Cluster] {
 		}
 		a.warnOfShrinking(r, was, c)
 		warnOfMaintenanceWindow(r, was, c)
+		if was == nil {
+			if err := a.inheritParameters(r, c); err != nil {
+				return *c, err
+			}
+		}
 		if err := a.settleParameters(r, was, c); err != nil {
 			return *c, err
 		}

@@ -89,7 +89,7 @@ func (a *API) giveDefaults(r *request, c *spec.Cluster) error {
 		return err
 	}
 	c.Inherit = nil
-	source, err := a.sourceOf(r.Context(), c)
+	source, _, err := a.sourceOf(r.Context(), c)
 	if err != nil {
 		return err
 	}
@@ -107,31 +107,32 @@ func (a *API) giveDefaults(r *request, c *spec.Cluster) error {
 	return nil
 }
 
-// sourceOf returns the cluster whose data c begins with, or nil. The store reports a source that does not exist.
-func (a *API) sourceOf(ctx context.Context, c *spec.Cluster) (*spec.Cluster, error) {
+// sourceOf returns the cluster whose data c begins with, or nil, and the parameters that its snapshot has recorded.
+// The store reports a source that does not exist.
+func (a *API) sourceOf(ctx context.Context, c *spec.Cluster) (*spec.Cluster, map[string]string, error) {
 	name := c.RestoreFrom
 	if spec.CheckSnapshotName(c.SnapshotName) == nil {
 		s, err := a.store.Snapshots.Get(ctx, c.SnapshotName)
 		if err != nil {
-			return nil, unlessNotFound(err)
+			return nil, nil, unlessNotFound(err)
 		}
 		var status spec.SnapshotStatus
 		if err := json.Unmarshal(s.Status, &status); err != nil && len(s.Status) > 0 {
-			return nil, fmt.Errorf("status of snapshot %s: %w", c.SnapshotName, err)
+			return nil, nil, fmt.Errorf("status of snapshot %s: %w", c.SnapshotName, err)
 		}
 		if status.ClusterConfiguration != nil {
-			return status.ClusterConfiguration, nil
+			return status.ClusterConfiguration, status.Parameters, nil
 		}
 		name = s.Spec.ClusterName // the snapshot has not begun yet
 	}
 	if spec.CheckName(name) != nil {
-		return nil, nil
+		return nil, nil, nil
 	}
 	source, err := a.store.Clusters.Get(ctx, name)
 	if err != nil {
-		return nil, unlessNotFound(err)
+		return nil, nil, unlessNotFound(err)
 	}
-	return &source.Spec, nil
+	return &source.Spec, nil, nil
 }
 
 func unlessNotFound(err error) error {

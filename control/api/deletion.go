@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"context"
 	"crypto/rand"
-	"encoding/json"
+	"fmt"
 	"strings"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
@@ -41,7 +41,7 @@ func (a *API) settleDeletion(r *request, name string, d wire.DeleteCluster, o *s
 		if err := a.checkSnapshotName(r, "final_snapshot_name", name, d.FinalSnapshotName); err != nil {
 			return err
 		}
-	case d.DefaultFinalSnapshot && a.access.FinalSnapshots:
+	case !d.SkipFinalSnapshot && !a.access.NoFinalSnapshots:
 		c, err := a.store.Clusters.Get(r.Context(), name)
 		if err != nil {
 			return err
@@ -50,7 +50,8 @@ func (a *API) settleDeletion(r *request, name string, d wire.DeleteCluster, o *s
 		if err != nil {
 			return err
 		}
-		if o.Temporary = true; needsFinalSnapshot(c, region) {
+		o.Temporary = true
+		if needsFinalSnapshot(c, region) {
 			o.FinalSnapshotName = spec.FinalSnapshotName(name, strings.ToLower(rand.Text()[:8]))
 		} else { // a standby that is promoted meanwhile must not be deleted without one
 			d.Generation = cmp.Or(d.Generation, &region.Generation)
@@ -64,11 +65,31 @@ func (a *API) settleDeletion(r *request, name string, d wire.DeleteCluster, o *s
 	return nil
 }
 
-// needsFinalSnapshot is false for a drill, and for clusters whose data outlives their deletion. The current role counts:
-// Spec.Standby stays set after a promotion.
+// needsFinalSnapshot is false for a drill, for a cluster that never became available, and for clusters whose data
+// outlives their deletion. The current role counts: Spec.Standby stays set after a promotion.
 func needsFinalSnapshot(c *wire.Resource[spec.Cluster], region reconcile.Region) bool {
-	var status spec.ClusterStatus
-	_ = json.Unmarshal(c.Status, &status) // a new cluster has none
-	standby := region.Following && !region.Changing || c.Spec.Standby && region.Generation == 0 && status.ObservedVersion == 0
-	return !standby && !c.Spec.Drill && status.DataOrigin != spec.DataFound
+	status := reportedStatus(c)
+	// A cluster that still waits for a replica is not available yet, but accepts writes at its endpoint.
+	served := status.ObservedVersion > 0 || status.ClusterEndpoint.Port != 0
+	standby := (region.Following && !region.Changing) || (c.Spec.Standby && region.Generation == 0 && status.ObservedVersion == 0)
+	return served && !standby && !c.Spec.Drill && status.DataOrigin != spec.DataFound
+}
+
+// mentionFinalSnapshot adds the newest temporary snapshot of a cluster that does not exist to that error.
+func (a *API) mentionFinalSnapshot(ctx context.Context, cluster string, missing error) error {
+	all, err := a.store.Snapshots.All(ctx)
+	if err != nil {
+		return missing
+	}
+	var newest *wire.Resource[spec.Snapshot]
+	for i, s := range all {
+		kept := s.Spec.Temporary && s.Spec.ClusterName == cluster && s.Deleting == nil
+		if kept && (newest == nil || s.Created.After(newest.Created)) {
+			newest = &all[i]
+		}
+	}
+	if newest == nil {
+		return missing
+	}
+	return fmt.Errorf("%w; it was deleted, and its final snapshot is %s", missing, newest.Spec.Name)
 }

@@ -83,7 +83,7 @@ info:
 
     ## Requests
 
-    - **Strict parsing.** Unknown and duplicate fields in a body are rejected.
+    - **Strict parsing.** Unknown and duplicate fields in a body are rejected. So is any query parameter of a POST, PUT, PATCH or DELETE.
     - **Optimistic locking.** A resource's `version` counts the changes to its `spec`. PUT and PATCH must send the version that
       they are based on, as the `version` field or as `If-Match: "3"`. They get 409 with the current version if it is stale,
       and 428 if it is missing. For DELETE the version is optional.
@@ -197,8 +197,10 @@ paths:
       summary: Delete a cluster
       description: |
         A cluster with `deletion_protection` is not deleted: the request gets 409.
-        If the final snapshot cannot be created, the operation fails immediately and the data is kept. Send DELETE again with
-        the same `final_snapshot_name`, a different one, or none. Deleting a cluster also ends its import.
+        By default, a `temporary` final snapshot keeps the data for 7 days, and `deleting.final_snapshot_name` in the response names it.
+        Standbys, drills and clusters that never became available get none.
+        No data is deleted until the final snapshot exists. If the operation fails, fix the cause and send DELETE again,
+        or send it with `skip_final_snapshot`. Deleting a cluster also ends its import.
         A mirror first gets the last writes and the final snapshot, and stays. Deleting a standby keeps the mirror in its own bucket too.
       parameters: [{$ref: "#/components/parameters/ifMatch"}]
       requestBody:
@@ -1109,7 +1111,7 @@ components:
         ca_generation: {type: integer, minimum: 0, default: 0, description: "Increase it to rotate the cluster's certificate authority, as `redoubt cluster rotate-ca` does. It cannot decrease. Unchanged if omitted"}
         mirror_store: {type: string, description: "The other region's store, by its name in the control plane's `--mirror-store`. `none` stops the mirror. Unchanged if omitted. A change needs a token without a scope, and is rejected while the cluster is paired"}
         mirror_retention: {type: string, description: "How far back the mirror can be restored, such as `7d`. Unchanged if omitted. A change needs a token without a scope"}
-        parameters: {type: object, additionalProperties: {type: string}, description: "Parameters that override the group's, and tuning such as `segment-age`. Unchanged if omitted. A PUT replaces all of them, and in a PATCH null removes one. Setting one gets 409 while an older control plane runs"}
+        parameters: {type: object, additionalProperties: {type: string}, description: "Parameters that override the group's, and tuning such as `segment-age`. Unchanged if omitted. If a new cluster with `snapshot_name` or `restore_from` omits them, it inherits the source's, including those of the source's group unless it names a group other than `default`. A PUT replaces all of them, and in a PATCH null removes one. Setting one gets 409 while an older control plane runs"}
         default_user: {type: string, description: "The user that `AUTH` with only a password, and any login as `default`, means. Unchanged if omitted, and an empty string removes it. Setting it gets 422 unless the user is in the ACL, is on and has a password, and while the ACL has `default` or a node or control plane is older. For a standby or a new, restored cluster, that is only a warning"}
         deletion_protection: {type: boolean, description: "Refuse to delete the cluster. Absent means false. Unchanged if omitted. Turning it on gets 409 while an older control plane runs"}
         drill: {type: boolean, description: "Begin with the latest data of `restore_from`, and keep following its users, parameters and CA. It cannot be changed"}
@@ -1515,17 +1517,18 @@ components:
         name: {type: string}
         cluster_name: {$ref: "#/components/schemas/Name"}
         tags: {$ref: "#/components/schemas/Tags"}
-        temporary: {type: boolean, description: "Set on a snapshot from `default_final_snapshot`, which expires. Clear it to keep the snapshot"}
+        temporary: {type: boolean, description: "Set on a final snapshot that the control plane has named, which expires. It is encrypted if its cluster's log was. Clear it to keep the snapshot"}
     SnapshotStatus:
       type: object
       properties:
         status: {type: string, enum: [creating, available, deleting, failed]}
-        expires_at: {$ref: "#/components/schemas/Time", description: "When a `temporary` snapshot is deleted: 24 hours after its cluster's deletion has finished"}
+        expires_at: {$ref: "#/components/schemas/Time", description: "When a `temporary` snapshot is deleted: 7 days after its cluster's deletion has finished"}
         source: {type: string, enum: [manual, automated, system], description: "`manual` snapshots are kept until you delete them, unless they are `temporary`. `automated` ones expire after `snapshot_retention_limit` days. `system` ones speed up node starts and support `log-retention`"}
         reason: {type: string}
         created_at: {$ref: "#/components/schemas/Time"}
         cluster_name: {type: string}
         cluster_configuration: {$ref: "#/components/schemas/Cluster", description: "The cluster's spec at the time of the snapshot"}
+        parameters: {type: object, additionalProperties: {type: string}, description: "The cluster's parameters at that time, including those of its group"}
         uris: {type: array, items: {type: string}, description: "One file per shard"}
         size: {$ref: "#/components/schemas/Size"}
         keys: {type: integer}
@@ -1549,8 +1552,8 @@ components:
     DeleteCluster:
       type: object
       properties:
-        final_snapshot_name: {type: string, description: "Name of a snapshot to create before the cluster is deleted. If omitted, none is created"}
-        default_final_snapshot: {type: boolean, description: "Without `final_snapshot_name`, create a `temporary` snapshot if the control plane has `--final-snapshots`, except of a standby or a drill. `deleting.final_snapshot_name` in the response names it. A repeated deletion keeps its earlier choice. The command line sends this"}
+        final_snapshot_name: {type: string, description: "Name of a snapshot to create before the cluster is deleted, which does not expire. If omitted, the snapshot is `temporary`, and a repeated deletion keeps its earlier choice"}
+        default_final_snapshot: {type: boolean, description: "Has no effect. An older control plane creates a `temporary` snapshot only if this is set, and if it has `--final-snapshots`"}
         skip_final_snapshot: {type: boolean, description: "Create no final snapshot, and cancel that of an earlier request. A snapshot that is already complete is kept"}
         generation: {type: integer, description: "If given, the deletion gets 409 unless this is still the cluster's region generation"}
     NewImport:

@@ -269,8 +269,12 @@ func (a *API) checkInheritedUser(r *request, name string) error {
 	return err
 }
 
-// explainMissing adds to the error for a user that has no resource here, but is inherited by a cluster.
+// explainMissing adds to the error for a user that has no resource here, but is inherited by a cluster, and for a
+// cluster that has left a final snapshot.
 func (a *API) explainMissing(r *request, kind, name string, err error) error {
+	if kind == wire.Clusters && errors.Is(err, store.ErrNotFound) {
+		return a.mentionFinalSnapshot(r.Context(), name, err)
+	}
 	if kind == wire.Users && errors.Is(err, store.ErrNotFound) {
 		if why, ok := errors.AsType[*refusal](a.checkInheritedUser(r, name)); ok {
 			return fmt.Errorf("%w; %s", err, why.detail)

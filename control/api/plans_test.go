@@ -25,6 +25,7 @@ func TestDryRunsPredictAndChangeNothing(t *testing.T) {
 	for _, request := range setup {
 		admin.do(201, request)
 	}
+	admin.setStatus(wire.Clusters, "shop", available)
 	// bank has a user from another region.
 	const inherited = `{"version":1,"local":{"acl_name":"apps"},"values":{"users/copied":"{\"rules\":\"on\"}"}}`
 	if _, err := admin.a.Etcd.Put(t.Context(), "/redoubt/bank/inherited", inherited); err != nil {
@@ -59,7 +60,8 @@ func TestDryRunsPredictAndChangeNothing(t *testing.T) {
 		{200, `clusters/bank/plan-update {"acl_name":"unused"}`, "User copied is removed"},
 		{200, `clusters/bank/plan-update {"description":"x"}`, `"effects":[]`},
 		{200, `users/app/plan-update {"access_string":"off"}`, "turned off"},
-		{200, `clusters/shop/plan-delete`, "without a final snapshot"},
+		{200, `clusters/shop/plan-delete`, "keeps the data for 7 days"},
+		{200, `clusters/shop/plan-delete {"skip_final_snapshot":true}`, "without a final snapshot"},
 		{200, `clusters/shop/plan-delete {"final_snapshot_name":"last"}`, "Snapshot last keeps"},
 		{200, `snapshots/first/plan-delete`, `"irreversible":true`},
 		{200, `users/spare/plan-delete`, "passwords"},

@@ -155,9 +155,14 @@ func (w *Worker) Create(ctx context.Context, cluster, name string, progress func
 		if err := w.beginAttempt(ctx, store, cluster, name); err != nil {
 			return st, fmt.Errorf("create snapshot %s: %w", name, err)
 		}
+		var creator *Worker
+		creator, err = w.followingLog(ctx, store, cluster)
+		if err != nil {
+			return st, fmt.Errorf("create snapshot %s: %w", name, err)
+		}
 		progress("starting")
 		task := spread.Task{Needs: w.needsOfCluster(ctx, repo, cluster), Progress: progress}
-		m, err = w.create(ctx, w.anywhere(task), cluster, name, "--resource", resourceID(resource))
+		m, err = creator.create(ctx, w.anywhere(task), cluster, name, "--resource", resourceID(resource))
 	}
 	if err != nil {
 		return st, err

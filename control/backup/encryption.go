@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"context"
 	"errors"
 	"os"
 	"slices"
@@ -8,6 +9,8 @@ import (
 	"strings"
 
 	"github.com/redoubtdb/redoubt/control/reconcile"
+	"github.com/redoubtdb/redoubt/internal/crypto/keyring"
+	"github.com/redoubtdb/redoubt/s3segments"
 )
 
 var _ reconcile.EncryptingSnapshotter = (*Worker)(nil)
@@ -26,6 +29,31 @@ func (w *Worker) encrypted(e reconcile.Encryption) *Worker {
 		}
 	}
 	return &one
+}
+
+// followingLog applies Encryption.SnapshotIfLog. A key in the spec is not enough: only a node that runs with it creates
+// a shard's data key, and no node starts once a deletion has begun.
+func (w *Worker) followingLog(ctx context.Context, store *s3segments.Store, cluster string) (*Worker, error) {
+	if !w.encryption.SnapshotIfLog || w.encryption.Snapshots {
+		return w, nil
+	}
+	t, err := w.cluster(cluster).Topology(ctx)
+	if err != nil {
+		return nil, err
+	}
+	keys := keyring.New(nil, store, cluster)
+	for _, n := range t.Members() {
+		dataKeys, err := keys.Shard(n).Objects(ctx)
+		if err != nil {
+			return nil, err
+		}
+		if len(dataKeys) == 0 {
+			return w, nil
+		}
+	}
+	sealing := *w
+	sealing.encryption.Snapshots = true
+	return &sealing, nil
 }
 
 // withKeys adds to the arguments of a child that makes a snapshot.

@@ -13,6 +13,7 @@ import (
 	"github.com/redoubtdb/redoubt/control/backup"
 	"github.com/redoubtdb/redoubt/control/reconcile"
 	"github.com/redoubtdb/redoubt/control/spec"
+	"github.com/redoubtdb/redoubt/internal/test/keytest"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 	"github.com/redoubtdb/redoubt/s3segments"
 )
@@ -174,4 +175,15 @@ func TestCreationKeepsTheImportOfALostCluster(t *testing.T) {
 		}
 		want(true, true)
 	})
+}
+
+// A deletion must not wait for a data key that no node will create anymore.
+func TestFinalSnapshotOfALogThatWasNeverEncrypted(t *testing.T) {
+	testenv.Extended(t)
+	t.Parallel()
+	b := newBench(t)
+	must(t, b.initialize("shop"))
+	keyed := b.Encrypted(reconcile.Encryption{Keys: []string{keytest.File(t)}, SnapshotIfLog: true})
+	_, err := keyed.Create(t.Context(), "shop", "last", noProgress)
+	must(t, err)
 }

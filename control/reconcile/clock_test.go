@@ -82,6 +82,7 @@ func TestFinalSnapshotOutlastsAWrongClock(t *testing.T) {
 		bubble.Test(t, func(t *testing.T) {
 			w, clock := newWorld(t), clocktest.New(0)
 			w.wallClock = clock.Ask(2)
+			w.resync = time.Minute // a week is long
 			_, stop := w.driveWith(worldSnapshotter{w})
 			defer stop()
 			w.deleteWithTemporarySnapshot()

@@ -16,6 +16,8 @@ const (
 type Encryption struct {
 	Keys      []string // as --encryption-key takes them, the present one first; none: it is not
 	Snapshots bool     // they are sealed too
+	// SnapshotIfLog seals a snapshot without Snapshots too, unless a shard has not begun to encrypt its log.
+	SnapshotIfLog bool
 	// Source are the keys of the sealed snapshot that the cluster begins with.
 	Source []string
 }

@@ -117,6 +117,9 @@ func (d *SnapshotDecision) create(in SnapshotInput) {
 		d.Again = time.Second // what is acknowledged until then must be in it
 	default:
 		config := in.Cluster.Spec
+		if in.Snapshot.Temporary && config.KMSKeyARN != "" {
+			config.EncryptSnapshots = true // the deletion must not leave a clear copy of an encrypted log unasked
+		}
 		st.ClusterConfiguration = &config
 		d.Start = &StartJob{Key: makeKey(in.Snapshot.Name), Kind: MakeSnapshot, Snapshot: in.Snapshot.Name}
 	}

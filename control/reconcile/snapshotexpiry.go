@@ -19,6 +19,9 @@ func (d *SnapshotDecision) expire(in SnapshotInput) {
 		}
 	case st.ExpiresAt.IsZero():
 		st.ExpiresAt = in.Now.Add(spec.TemporaryRetention).UTC()
+	case st.ExpiresAt.Before(st.CreatedAt.Add(spec.TemporaryRetention)):
+		// An older leader has set one day, although a newer API may have promised the whole retention.
+		st.ExpiresAt = st.CreatedAt.Add(spec.TemporaryRetention).UTC()
 	default:
 		d.Expire = in.Snapshot.expiryDue(in.Now) && !in.Restoring
 	}

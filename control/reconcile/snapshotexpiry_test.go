@@ -2,6 +2,7 @@ package reconcile
 
 import (
 	"context"
+	"fmt"
 	"testing"
 	"time"
 
@@ -22,7 +23,8 @@ func TestTemporarySnapshotExpiry(t *testing.T) {
 		"not yet due":              {func(in *SnapshotInput) { in.Now = now.Add(-time.Second) }, now, false},
 		"being restored":           {func(in *SnapshotInput) { in.Restoring = true }, now, false},
 		"no longer temporary":      {func(in *SnapshotInput) { in.Snapshot.Temporary = false }, time.Time{}, false},
-		"after a long deletion":    {unset, now.Add(24 * time.Hour), false},
+		"after a long deletion":    {unset, now.AddDate(0, 0, 7), false},
+		"set by an older leader":   {func(in *SnapshotInput) { in.Snapshot.Status.CreatedAt = now.AddDate(0, 0, -1) }, now.AddDate(0, 0, 6), false},
 		"during the deletion": {func(in *SnapshotInput) {
 			unset(in)
 			in.Cluster = &Cluster{Deleting: &Deleting{FinalSnapshotName: "last"}}
@@ -49,13 +51,16 @@ func (w *world) deleteWithTemporarySnapshot() {
 	w.tell("snapshots/last")
 }
 
-func TestTemporarySnapshotIsRemovedAfterADay(t *testing.T) {
+func TestTemporarySnapshotIsRemovedAfterAWeek(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {
-		w := driveWithBucket(t).world
+		w := newWorld(t)
+		w.resync = time.Minute // a week is long
+		_, stop := w.driveWith(&bucket{worldSnapshotter: worldSnapshotter{w}})
+		defer func() { _ = stop() }()
 		w.deleteWithTemporarySnapshot()
 		w.pass("deletion", 300, func() bool { return len(w.clusters) == 0 })
-		time.Sleep(24*time.Hour - time.Minute)
+		time.Sleep(7*24*time.Hour - time.Minute)
 		w.pass("the snapshot is kept", 1, func() bool { return w.snapshots["last"] != nil })
 		w.pass("its expiry", 180, func() bool { return w.snapshots["last"] == nil && len(w.removed) == 1 })
 	})
@@ -102,5 +107,49 @@ func TestDeletionOfAProtectedClusterFails(t *testing.T) {
 	})
 	if got := Decide(in).Operations; len(got) != 1 || got[0].ID != "by an older API" || got[0].State != OpFailed {
 		t.Errorf("changed operations: %+v", got)
+	}
+}
+
+// sealingSnapshotter notes a request to encrypt a snapshot as the log is.
+type sealingSnapshotter struct {
+	worldSnapshotter
+	asked *Encryption
+}
+
+func (s sealingSnapshotter) Encrypted(e Encryption) Snapshotter {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if e.SnapshotIfLog {
+		*s.asked = e
+	}
+	return s
+}
+
+func TestFinalSnapshotKeepsEncryptionAndParameters(t *testing.T) {
+	t.Parallel()
+	for _, temporary := range []bool{true, false} {
+		bubble.Test(t, func(t *testing.T) {
+			w, asked := newWorld(t), new(Encryption)
+			w.groups["json"] = map[string]string{"module-dialect": "valkey", "timeout": "1"}
+			_, stop := w.driveWith(sealingSnapshotter{worldSnapshotter{w}, asked})
+			defer func() { _ = stop() }()
+			w.deleteWithTemporarySnapshot()
+			w.mu.Lock()
+			c := &w.clusters["shop"].Spec
+			c.KMSKeyARN, c.ParameterGroupName, c.Parameters = "file:/key", "json", map[string]string{"timeout": "5"}
+			w.snapshots["last"].Temporary = temporary
+			w.mu.Unlock()
+			w.pass("deletion", 300, func() bool { return len(w.clusters) == 0 })
+
+			w.mu.Lock()
+			defer w.mu.Unlock()
+			st := w.snapshots["last"].Status
+			if asked.SnapshotIfLog != temporary || st.ClusterConfiguration.EncryptSnapshots != temporary {
+				t.Errorf("temporary %v: created with %+v, and recorded as %+v", temporary, asked, st.ClusterConfiguration)
+			}
+			if got := fmt.Sprint(st.Parameters); got != "map[module-dialect:valkey timeout:5]" {
+				t.Errorf("the recorded parameters: %s", got)
+			}
+		})
 	}
 }

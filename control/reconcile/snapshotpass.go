@@ -89,8 +89,13 @@ func (d *Driver) carryOutSnapshot(ctx context.Context, in SnapshotInput, made Sn
 				}
 				return nil, d.snapshotterFor(e, in.Snapshot).Remove(ctx, cluster, name)
 			}
+			parameters, err := d.parametersInEffect(ctx, in.Cluster)
+			if err != nil {
+				return nil, err
+			}
+			e.SnapshotIfLog = made.Status.ClusterConfiguration.EncryptSnapshots
 			st, err := d.snapshotterFor(e, in.Snapshot).Create(ctx, cluster, name, progress)
-			st.EncryptionKeys = e.Keys
+			st.EncryptionKeys, st.Parameters = e.Keys, parameters
 			if err == nil && made.Status.Source != spec.Manual {
 				d.collect(ctx, in.Cluster)
 			}
@@ -102,6 +107,18 @@ func (d *Driver) carryOutSnapshot(ctx context.Context, in SnapshotInput, made Sn
 		return hurry, nil
 	}
 	return made.Again, nil
+}
+
+// parametersInEffect returns a cluster's own parameters over those of its group. Only the published settings have
+// what it has from another region, or as a drill.
+func (d *Driver) parametersInEffect(ctx context.Context, c *Cluster) (map[string]string, error) {
+	inherits := c.Spec.Drill || (c.Status.Region != nil && len(c.Status.Region.Inherited) > 0)
+	if heir, ok := d.cfg.Shards.(Heir); ok && inherits {
+		_, published, err := heir.Inherited(ctx, c.Name)
+		return Settings(published).Parameters(), err
+	}
+	group, err := d.cfg.Store.Parameters(ctx, c.Spec.ParameterGroupName)
+	return spec.Overlay(group.Values, c.Spec.Parameters), err
 }
 
 // setSnapshotStatus stores a status if it has changed, and reports a new phase or a failed attempt as an event.

@@ -5,8 +5,12 @@ import (
 	"time"
 )
 
-// TemporaryRetention is how long a temporary snapshot outlives its cluster.
-const TemporaryRetention = 24 * time.Hour
+const (
+	// TemporaryDays is for how many days a temporary snapshot outlives its cluster.
+	TemporaryDays = 7
+	// TemporaryRetention is TemporaryDays as a duration.
+	TemporaryRetention = TemporaryDays * 24 * time.Hour
+)
 
 // Protected reports whether the cluster has deletion protection.
 func (c *Cluster) Protected() bool { return c.DeletionProtection != nil && *c.DeletionProtection }

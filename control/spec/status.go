@@ -174,8 +174,11 @@ type SnapshotStatus struct {
 	ClusterName string    `json:"cluster_name"`
 	// ExpiresAt is when a temporary snapshot is deleted. It is set once its cluster's deletion has finished.
 	ExpiresAt time.Time `json:"expires_at,omitzero"`
-	// ClusterConfiguration is the cluster as it was asked for at the time.
+	// ClusterConfiguration is the cluster as it was asked for at the time. A temporary snapshot of a cluster with a
+	// key also sets EncryptSnapshots, by which a restore knows that it needs EncryptionKeys.
 	ClusterConfiguration *Cluster `json:"cluster_configuration,omitempty"`
+	// Parameters are those that the cluster had at the time, including its group's. An older control plane leaves it nil.
+	Parameters map[string]string `json:"parameters,omitzero"`
 	// URIs are its files, one a shard.
 	URIs []string      `json:"uris,omitempty"`
 	Size bytesize.Size `json:"size"`

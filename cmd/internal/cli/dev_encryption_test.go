@@ -10,6 +10,7 @@ import (
 	"net/url"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -105,12 +106,22 @@ func TestDevEncryptsClustersWithKMS(t *testing.T) {
 	l := startLaptopWith(t, []string{"AWS_ENDPOINT_URL_KMS=" + front.URL, "AWS_EC2_METADATA_DISABLED=true"}, "--encryption-key", "awskms:"+kms.NewKey())
 	create := []string{"cluster", "create", "--node-memory", "64MiB", "--acl-name", "open-access", "--num-replicas-per-shard", "0", "--wait"}
 	l.cli(append(create, "with-tls")...)
-	l.cli(append(create, "shop", "--tls-enabled=false")...)
+	l.cli(append(create, "shop", "--tls-enabled=false", "--encrypt-snapshots=false", "--set", "module-dialect=valkey,timeout=500")...)
 	if err := l.primary("shop").Set(t.Context(), "k", "hello world", 0).Err(); err != nil {
 		t.Fatal(err)
 	}
 	l.cli("cluster", "snapshot", "create", "of-shop", "--cluster-name", "shop", "--wait")
 	l.cli("cluster", "delete", "with-tls", "--final-snapshot-name", "last", "--wait")
+
+	// The final snapshot that the control plane takes unasked is encrypted, and restores the data with its parameters.
+	final := regexp.MustCompile(`shop-final-\w+`).FindString(l.cli("cluster", "delete", "shop", "--wait"))
+	l.cli(append(create, "copy", "--tls-enabled=false", "--snapshot-name", final, "--unset", "timeout")...)
+	if got, err := l.primary("copy").Get(t.Context(), "k").Result(); got != "hello world" {
+		t.Errorf("from the final snapshot: %q, %v", got, err)
+	}
+	if out := l.cli("cluster", "show", "copy", "--json"); !strings.Contains(out, `"module-dialect": "valkey"`) || strings.Contains(out, `"timeout"`) {
+		t.Errorf("the restored cluster's parameters: %s", out)
+	}
 	if code := l.proc.Terminate(testenv.Patience); code != 0 {
 		t.Fatalf("exit code %d\n%s", code, l.proc.Log())
 	}

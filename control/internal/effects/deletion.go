@@ -34,7 +34,7 @@ func OfClusterDeletion(c *spec.Cluster, status spec.ClusterStatus, final FinalSn
 	switch {
 	case final.Name == "":
 	case final.Temporary: // each request draws another name
-		l.add(wire.EffectChange, "", "A final snapshot keeps the data for %.0f hours.", spec.TemporaryRetention.Hours())
+		l.add(wire.EffectChange, "", "A final snapshot keeps the data for %d days.", spec.TemporaryDays)
 	default:
 		l.add(wire.EffectChange, "", "Snapshot %s keeps the data until you delete it.", final.Name)
 	}

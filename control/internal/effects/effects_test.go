@@ -120,7 +120,7 @@ func TestEveryClusterFieldIsClassified(t *testing.T) {
 func TestDeletions(t *testing.T) {
 	c, none := &spec.Cluster{Name: "shop"}, spec.ClusterStatus{}
 	check(t, "plain", OfClusterDeletion(c, none, FinalSnapshot{}), "loss! close", "without a final snapshot")
-	check(t, "temporary", OfClusterDeletion(c, none, FinalSnapshot{"x", true}), "loss! close change", "for 24 hours")
+	check(t, "temporary", OfClusterDeletion(c, none, FinalSnapshot{"x", true}), "loss! close change", "for 7 days")
 	check(t, "named", OfClusterDeletion(c, none, FinalSnapshot{Name: "last"}), "loss! close change", "Snapshot last")
 	check(t, "found", OfClusterDeletion(c, spec.ClusterStatus{DataOrigin: spec.DataFound}, FinalSnapshot{}), "change close", "is kept")
 	check(t, "drill", OfClusterDeletion(&spec.Cluster{Drill: true, RestoreFrom: "shop"}, none, FinalSnapshot{}), "loss! close", "shop keeps its data")

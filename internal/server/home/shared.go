@@ -32,8 +32,8 @@ type Shared struct {
 	DroppedAddresses string `json:"dropped_addresses,omitempty"`
 	// Defaults is the defaults_version of new clusters, fixed when the installation is founded.
 	Defaults int `json:"defaults,omitempty"`
-	// FinalSnapshots is the control planes' --final-snapshots, also fixed then. It is no part of Defaults, because a
-	// standby inherits that version, and an older region would reject a new one.
+	// FinalSnapshots is the control planes' --final-snapshots, which older releases do not set by default. It is no part
+	// of Defaults, because a standby inherits that version, and an older region would reject a new one.
 	FinalSnapshots bool `json:"final_snapshots,omitempty"`
 	// MemoryReserve is what a large server keeps for its other processes, in bytes. It is fixed then too, and for the
 	// same reason no part of Defaults. It is 0 in an installation that an earlier release has founded.

@@ -25,7 +25,7 @@ import (
 
 const aYear = 365 * 24 * time.Hour
 
-// leaveFinalSnapshot deletes a new cluster, and returns the command that shows its snapshot, which is kept for a day.
+// leaveFinalSnapshot deletes a new cluster, and returns the command that shows its snapshot, which is kept for a week.
 func (m *machine) leaveFinalSnapshot() string {
 	m.says(0, "cluster create old --wait --num-replicas-per-shard 0 --node-memory 256MiB")
 	out := m.Run(0, "cluster", "delete", "old", "--wait")

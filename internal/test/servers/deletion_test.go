@@ -97,7 +97,7 @@ func TestDeletionIsUndone(t *testing.T) {
 
 	step("a final snapshot that fails without S3 is canceled")
 	s3.Kill()
-	m.says(0, "cluster delete shop", "will be kept for 24 hours")
+	m.says(0, "cluster delete shop", "will be kept for 7 days")
 	m.AwaitOutput("cluster show shop --json", "check the storage of shard")
 	app.withShards(m, "a read", func(ctx context.Context, c *redis.ClusterClient) error { return c.Get(ctx, "a").Err() })
 	m.says(0, "cluster delete shop --skip-final-snapshot")
@@ -126,7 +126,7 @@ func TestDeletionSafeguardsSurviveARebuild(t *testing.T) {
 	b.AwaitOutput("snapshot show "+final, "expires")
 	b.says(1, "cluster delete shop", "deletion protection")
 	b.says(0, "cluster update shop --deletion-protection=false")
-	b.says(0, "cluster delete shop", "will be kept for 24 hours")
+	b.says(0, "cluster delete shop", "will be kept for 7 days")
 }
 
 func TestReinstalledRegionBecomesTheStandby(t *testing.T) {

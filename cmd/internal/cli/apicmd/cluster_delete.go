@@ -25,11 +25,11 @@ protection. Its manual snapshots are kept. Without a final snapshot, this cannot
 undone. The command first prints what is lost. It does not ask for confirmation, so try it
 with --dry-run.
 
-If the control plane has --final-snapshots, as in a new "redoubt server" installation,
-the command keeps a final snapshot for a day, and prints how to restore it. Standbys and
-drills get none. --final-snapshot-name instead keeps one until you delete it. While a
-final snapshot fails, the nodes stay stopped and nothing is deleted: repeat the command
-with --skip-final-snapshot to cancel the snapshot.
+The control plane keeps a final snapshot for 7 days, and the command prints how to restore
+it. Standbys, drills and clusters that never became available get none.
+--final-snapshot-name instead keeps one until you delete it. While a final snapshot fails,
+the nodes stay stopped and nothing is deleted: repeat the command with
+--skip-final-snapshot to cancel the snapshot.
 
 If the cluster's creation did not succeed, data that existed before it is kept.
 A mirror is always kept, also when its standby is deleted.
@@ -55,9 +55,12 @@ func newClusterDelete(r *resource.Kind[spec.Cluster, spec.Cluster]) *cobra.Comma
 		}
 		d.DefaultFinalSnapshot = !d.SkipFinalSnapshot && d.FinalSnapshotName == ""
 		return resource.PlanThen(cmd, func() (*wire.Plan, error) { return c.Clusters.PlanDeleteWith(cmd.Context(), args[0], d) }, func() error {
-			gone, err := requestDeletion(cmd, c, args[0], d)
+			gone, tooOld, err := c.Clusters.DeleteCompatibly(cmd.Context(), args[0], d)
 			if err != nil {
 				return err
+			}
+			if tooOld && d.DefaultFinalSnapshot {
+				cmd.PrintErrln("Warning: this control plane is too old to keep a final snapshot by default")
 			}
 			err = r.Changed(cmd, c, a, w, args[0], gone, "is being deleted", "was deleted")
 			// After a timeout or an interruption, the deletion continues, and this is the only chance to print the settings.
@@ -74,27 +77,12 @@ func newClusterDelete(r *resource.Kind[spec.Cluster, spec.Cluster]) *cobra.Comma
 	return cmd
 }
 
-// requestDeletion falls back to a plain deletion if the control plane predates the default final snapshot.
-func requestDeletion(cmd *cobra.Command, c *apiclient.Client, name string, d wire.DeleteCluster) (*wire.Resource[spec.Cluster], error) {
-	gone, err := c.Clusters.DeleteWith(cmd.Context(), name, d)
-	invalid, ok := errors.AsType[*apiclient.InvalidError](err)
-	if !ok || !slices.ContainsFunc(invalid.Fields, func(p spec.Problem) bool {
-		return p.Path == "default_final_snapshot" || p.Path == "skip_final_snapshot"
-	}) {
-		return gone, err
-	}
-	if gone, err = c.Clusters.DeleteWith(cmd.Context(), name, wire.DeleteCluster{}); err == nil && d.DefaultFinalSnapshot {
-		cmd.PrintErrln("Warning: this control plane is too old to keep a final snapshot by default")
-	}
-	return gone, err
-}
-
 // describeFinalSnapshot says how to undo a deletion, or returns "" if it has no snapshot.
 func describeFinalSnapshot(cmd *cobra.Command, c *apiclient.Client, gone *wire.Resource[spec.Cluster], finished bool) string {
 	if gone.Deleting == nil || gone.Deleting.FinalSnapshotName == "" {
 		return ""
 	}
-	name, kept := gone.Deleting.FinalSnapshotName, fmt.Sprintf("for %.0f hours", spec.TemporaryRetention.Hours())
+	name, kept := gone.Deleting.FinalSnapshotName, fmt.Sprintf("for %d days", spec.TemporaryDays)
 	s, err := c.Snapshots.Get(cmd.Context(), name)
 	if _, missing := errors.AsType[*apiclient.NotFoundError](err); missing || err == nil && s.Deleting != nil {
 		return "" // the cluster never had data

@@ -24,12 +24,14 @@ type accessOptions struct {
 	audit    auditlog.Options
 	proxies  []string
 	oidcFile string
+
+	finalSnapshots bool
 }
 
 func (o *accessOptions) addFlags(set *pflag.FlagSet) {
 	set.StringVar(&o.DefaultKMSKeyARN, "default-kms-key-arn", "", "kms_key_arn for new clusters that do not set one (default: --encryption-key in a new installation, and otherwise none)")
 	set.IntVar(&o.DefaultsVersion, "defaults-version", 0, "defaults_version for new clusters that neither set nor inherit one; a new installation gives 2 instead (default 1)")
-	set.BoolVar(&o.FinalSnapshots, "final-snapshots", false, "let \"redoubt cluster delete\" keep a final snapshot for a day by default")
+	set.BoolVar(&o.finalSnapshots, "final-snapshots", true, "keep a final snapshot of a deleted cluster for 7 days, unless the request names or skips one")
 	set.StringVar(&o.oidcFile, "oidc-file", "", "YAML file with the OpenID Connect identities that may use the API")
 	set.StringSliceVar(&o.proxies, "trusted-proxies", nil, "addresses or networks of HTTP proxies whose X-Forwarded-For header is trusted, such as 10.0.0.0/24")
 	o.ChangesMemory = api.DefaultChangesMemory
@@ -47,6 +49,7 @@ func (o *accessOptions) check(cmd *cobra.Command) (err error) {
 	if o.DefaultsVersion < 0 || o.DefaultsVersion > spec.NewestDefaults {
 		return usage.Errorf(cmd, "--defaults-version must be between %d and %d, not %d", spec.DefaultsV1, spec.NewestDefaults, o.DefaultsVersion)
 	}
+	o.NoFinalSnapshots = !o.finalSnapshots
 	for _, text := range o.proxies {
 		text = strings.TrimSpace(text)
 		network, err := netip.ParsePrefix(text)

@@ -35,7 +35,10 @@ For point-in-time recovery, --restore-from seeds the cluster with another cluste
 as of --at: every write acknowledged before that time, and none sent after it. The
 source cluster is not affected; "redoubt cluster show" shows how far back it can be
 restored. Unless flags override them, the new cluster inherits the source's node memory,
-number of shards, cluster mode, ACL, default user, parameters, TLS setting and encryption.`
+number of shards, cluster mode, ACL, default user, parameters, TLS setting and encryption.
+
+With --snapshot-name, the cluster inherits the parameters that the snapshot's cluster had.
+--set and --unset change single ones, and --parameter-group-name replaces those of its group.`
 
 // Clusters returns the commands of clusters.
 func Clusters() *resource.Kind[spec.Cluster, spec.Cluster] {
@@ -122,6 +125,9 @@ func prepareCluster(cmd *cobra.Command, c *apiclient.Client, in *spec.Cluster) e
 	in.PlainSnapshots = f != nil && f.Changed && f.Value.String() == "false"
 	if standby, _ := cmd.Flags().GetBool("standby"); standby {
 		inheritFromPrimary(cmd, in)
+	}
+	if err := inheritFromSnapshot(cmd, c, in); err != nil {
+		return err
 	}
 	return inheritFromSource(cmd, c, in)
 }

@@ -48,7 +48,7 @@ func clusterFields(cmd *cobra.Command, fields map[string]any) error {
 	if err != nil {
 		return err
 	}
-	if cmd.Name() == "create" { // inheritFromSource has applied --unset
+	if cmd.Name() == "create" { // prepareCluster applies --unset
 		maps.DeleteFunc(changes, func(_ string, value any) bool { return value == nil })
 	}
 	if len(changes) > 0 {
