@@ -67,6 +67,7 @@ type clusterModel struct {
 	AllowIncomplete   types.Bool     `tfsdk:"allow_incomplete"`
 	Standby           types.Bool     `tfsdk:"standby"`
 	FinalSnapshotName types.String   `tfsdk:"final_snapshot_name"`
+	SkipFinalSnapshot types.Bool     `tfsdk:"skip_final_snapshot"`
 	PreventDataLoss   types.Bool     `tfsdk:"prevent_data_loss"`
 	Timeouts          timeouts.Value `tfsdk:"timeouts"`
 }
@@ -243,6 +244,9 @@ func (m *clusterModel) spec(config *clusterModel) (spec.Cluster, spec.Problems, 
 			problems = append(problems, spec.Problem{Path: "final_snapshot_name", Message: err.Error()})
 		}
 	}
+	if m.SkipFinalSnapshot.ValueBool() && m.FinalSnapshotName.ValueString() != "" {
+		problems = append(problems, spec.Problem{Path: "skip_final_snapshot", Message: "cannot be combined with final_snapshot_name"})
+	}
 	at := clusterAttributes(nameField, c.AvailabilityZones)
 	if !none(config.SnapshotARNs) {
 		at.renamed["snapshot_uris"] = path.Root("snapshot_arns")
@@ -280,7 +284,7 @@ func clusterAttributes(nameField string, zones []string) attributes {
 
 // lossText is why a replacement is refused.
 func lossText(what []string, configured bool) string {
-	text := fmt.Sprintf("Changing %s replaces the cluster: this one would be deleted with all its data. ", quoted(what))
+	text := fmt.Sprintf("Changing %s replaces the cluster: this one would be deleted, and no lasting snapshot would keep its data. ", quoted(what))
 	if slices.Contains(what, "port") {
 		text += "Omit port to keep the current one. "
 	}

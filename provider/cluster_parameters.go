@@ -10,7 +10,13 @@ import (
 func parametersAttribute() schema.Attribute {
 	return schema.MapAttribute{Optional: true, Computed: true, ElementType: types.StringType,
 		MarkdownDescription: "Parameters of this cluster, which override its group's. They can also be tuning, such as `segment-age`. " +
-			"A startup parameter restarts the nodes one at a time. Removing the argument keeps the current parameters, and `{}` removes them."}
+			"A startup parameter restarts the nodes one at a time. Removing the argument keeps the current parameters, and `{}` removes them. " +
+			"Default with `snapshot_name` or `restore_from`: the source's parameters, including those of its group unless you set `parameter_group_name`."}
+}
+
+// hasSourceCluster reports whether a new cluster begins with the data of another, whose parameters it can inherit.
+func (m *clusterModel) hasSourceCluster() bool {
+	return !m.SnapshotName.IsNull() || !m.RestoreFrom.IsNull()
 }
 
 // overridesValue keeps the null entries of before, which stand for parameters that are not set.

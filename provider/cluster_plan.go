@@ -3,8 +3,6 @@ package provider
 import (
 	"context"
 	"encoding/json"
-	"errors"
-	"fmt"
 	"reflect"
 
 	"github.com/hashicorp/terraform-plugin-framework/attr"
@@ -13,7 +11,6 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/resource"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
-	"github.com/redoubtdb/redoubt/control/client"
 	"github.com/redoubtdb/redoubt/control/spec"
 )
 
@@ -97,7 +94,7 @@ func planNew(plan, config *clusterModel) {
 	if config.DefaultUser.IsNull() {
 		plan.DefaultUser = types.StringValue("")
 	}
-	if config.Parameters.IsNull() {
+	if config.Parameters.IsNull() && !config.hasSourceCluster() { // or the control plane chooses them
 		plan.Parameters = types.MapNull(types.StringType)
 	}
 	if config.UpgradePolicy.IsNull() {
@@ -149,38 +146,6 @@ func (r *clusterResource) goesBack(ctx context.Context, state *clusterModel, eng
 		warnOfRollback(name, status.EngineVersion, engine, diags)
 	}
 	return problems
-}
-
-// planDelete tells what a deletion does.
-func (r *clusterResource) planDelete(ctx context.Context, state *clusterModel, diags *diag.Diagnostics) {
-	final := state.FinalSnapshotName.ValueString()
-	switch {
-	case state.Status.ValueString() == string(spec.Deleting):
-	case refuseProtected(state, "delete", diags):
-	case final == "":
-		diags.AddAttributeWarning(path.Root("final_snapshot_name"), "The data will be deleted",
-			fmt.Sprintf("Cluster %s will be deleted without a final snapshot, because its state has no final_snapshot_name. Its manual snapshots are kept.", state.Name.ValueString()))
-	default:
-		diags.AddAttributeWarning(path.Root("final_snapshot_name"), "The point-in-time history will be deleted",
-			fmt.Sprintf("Snapshot %s will keep the data of cluster %s, but its point-in-time history and scheduled snapshots are deleted. This cannot be undone.", final, state.Name.ValueString()))
-		r.checkFinal(ctx, final, diags)
-	}
-}
-
-// checkFinal reports a final snapshot that cannot be made since there is one of the name.
-func (r *clusterResource) checkFinal(ctx context.Context, final string, diags *diag.Diagnostics) {
-	if r.session == nil {
-		return // the provider's configuration is not known yet
-	}
-	_, err := r.Snapshots.Get(ctx, final)
-	var gone *client.NotFoundError
-	switch {
-	case err == nil:
-		diags.AddAttributeError(path.Root("final_snapshot_name"), "The final snapshot already exists",
-			fmt.Sprintf("Snapshot %s exists and will not be overwritten. Set another final_snapshot_name and apply that first, or delete the snapshot with `redoubt snapshot delete %[1]s`.", final))
-	case !errors.As(err, &gone):
-		attributes{}.errored(diags, "The final snapshot could not be checked", err)
-	}
 }
 
 // planReplace refuses a replacement that loses data.

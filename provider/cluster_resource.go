@@ -59,6 +59,12 @@ func (r *clusterResource) Create(ctx context.Context, req resource.CreateRequest
 	if config.EncryptSnapshots.IsNull() || asked.RestoreFrom != "" && asked.KMSKeyARN == "" {
 		remote.incomparable = append(remote.incomparable, "encrypt_snapshots")
 	}
+	if config.hasSourceCluster() && len(asked.Parameters) == 0 {
+		remote.incomparable = append(remote.incomparable, "parameters")
+		if !config.Parameters.IsNull() {
+			asked.Parameters = map[string]string{} // nil would ask for the source's
+		}
+	}
 	if asked.RestoreIsRelative() {
 		remote.incomparable = append(remote.incomparable, "restore_at")
 	} else {
@@ -157,29 +163,4 @@ func (r *clusterResource) Update(ctx context.Context, req resource.UpdateRequest
 	if now := remote.finish(ctx, name, operation, resp.Private, &resp.Diagnostics, modification); now != nil {
 		plan.keep(ctx, now, &resp.State, &resp.Diagnostics)
 	}
-}
-
-// Delete implements resource.Resource.
-func (r *clusterResource) Delete(ctx context.Context, req resource.DeleteRequest, resp *resource.DeleteResponse) {
-	ctx = withWarnings(ctx, &resp.Diagnostics)
-	var state clusterModel
-	resp.Diagnostics.Append(req.State.Get(ctx, &state)...)
-	timeout, d := state.Timeouts.Delete(ctx, clusterTimeout)
-	resp.Diagnostics.Append(d...)
-	if resp.Diagnostics.HasError() || !r.there(&resp.Diagnostics) {
-		return
-	}
-	name := state.ID.ValueString()
-	ctx, cancel := context.WithTimeout(ctx, timeout)
-	defer cancel()
-	final := wire.DeleteCluster{FinalSnapshotName: state.FinalSnapshotName.ValueString()}
-	err := r.remote().remove(ctx, name, func(ctx context.Context) (*wire.Resource[spec.Cluster], error) {
-		now, err := r.Clusters.Get(ctx, name)
-		if err != nil {
-			return nil, err
-		}
-		final.Generation = state.plannedGeneration(now)
-		return r.Clusters.DeleteWith(ctx, name, final)
-	})
-	attributes{}.errored(&resp.Diagnostics, "Cluster "+name+" was not deleted", err)
 }

@@ -102,14 +102,16 @@ func clusterArguments() map[string]schema.Attribute {
 		"tags_all": tagsAll,
 		"final_snapshot_name": schema.StringAttribute{Validators: notEmpty, Optional: true,
 			MarkdownDescription: "Name of a snapshot to create when the cluster is deleted. Apply it before you plan the deletion, because Terraform deletes " +
-				"using the value in the state."},
+				"using the value in the state. Default: the control plane chooses a name, and keeps that snapshot for 7 days."},
+		"skip_final_snapshot": schema.BoolAttribute{Optional: true,
+			MarkdownDescription: "Delete or replace the cluster without a final snapshot, which cannot be undone. Apply it before you plan the deletion. Default false."},
 		"parameters":          parametersAttribute(),
 		"default_user":        defaultUserAttribute(),
 		"deletion_protection": protectionAttribute(),
 		"prevent_data_loss": schema.BoolAttribute{Optional: true, Computed: true, Default: booldefault.StaticBool(true),
 			MarkdownDescription: "Reject plans that replace the cluster without a `final_snapshot_name`, or that replace a " +
 				"cluster that became available after its creation failed. Default true. The provider cannot see replacements " +
-				"forced by `-replace` or `replace_triggered_by`; use `deletion_protection` or `lifecycle.prevent_destroy` against those."},
+				"forced by `-replace` or `replace_triggered_by`. Those leave a final snapshot, and `deletion_protection` or `lifecycle.prevent_destroy` prevents them."},
 	}
 }
 

@@ -52,7 +52,7 @@ func (d *snapshotData) Metadata(_ context.Context, _ datasource.MetadataRequest,
 func (d *clusterData) Schema(ctx context.Context, _ datasource.SchemaRequest, resp *datasource.SchemaResponse) {
 	resp.Schema = looking(ctx, &clusterResource{}, "Reads an existing cluster.", "name",
 		"name_prefix", "snapshot_name", "snapshot_uris", "skip_unsupported", "skip_unsupported_indexes", "allow_incomplete",
-		"final_snapshot_name", "prevent_data_loss", "standby")
+		"final_snapshot_name", "skip_final_snapshot", "prevent_data_loss", "standby")
 	for _, arguments := range []map[string]resourceschema.Attribute{restoreAttributes(), memoryDBArguments()} {
 		for name := range arguments {
 			delete(resp.Schema.Attributes, name)

@@ -56,7 +56,7 @@ func reconcile(t *testing.T, s *store.Store, f store.Fence) *standIn {
 // holdAtMost bounds hold: Terraform's tests delete what there is when a step fails.
 const holdAtMost = 2 * time.Minute
 
-// hold keeps the operations of a resource open; release lets them go on.
+// hold keeps the operations of a resource, or of a whole kind, open; release lets them go on.
 func (r *standIn) hold(resource string) {
 	r.set(func() { r.held[resource] = time.Now().Add(holdAtMost) })
 }
@@ -83,7 +83,8 @@ func (r *standIn) wake() {
 func (r *standIn) order(resource string) (held bool, why string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return time.Now().Before(r.held[resource]), r.fail[resource]
+	kind, _, _ := strings.Cut(resource, "/")
+	return time.Now().Before(r.held[resource]) || time.Now().Before(r.held[kind]), r.fail[resource]
 }
 
 // round works on every open operation once.
@@ -141,7 +142,11 @@ func (r *standIn) snapshot(ctx context.Context, name string) error {
 	if err != nil {
 		return err
 	}
+	var earlier spec.SnapshotStatus // a round may reach a final snapshot's operation after its cluster was removed
+	_ = json.Unmarshal(s.Status, &earlier)
 	status := spec.SnapshotStatus{
+		ClusterConfiguration: earlier.ClusterConfiguration,
+
 		Status: spec.Available, Source: spec.Manual, CreatedAt: s.Created, ClusterName: s.Spec.ClusterName,
 		URIs: []string{"s3://redoubt/" + s.Spec.ClusterName + "/" + name + ".rdb"}, Size: 4096, Keys: 12,
 	}
