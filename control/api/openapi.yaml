@@ -540,7 +540,7 @@ paths:
         | `following` | The initial copy is complete and the cluster replicates from the sources. You can switch over |
         | `copied` | The copy is complete, but the sources block PSYNC, so their writes are not replicated. Stop the writers, then switch with `writers_stopped`, which reads all keys again |
         | `switching`, `opening`, `canceling` | A request is in progress. A switch that fails, or cannot start within a minute, is abandoned: `switch_error` gives the reason and the import continues |
-        | `switched` | The cluster is live; start and cancel now get 409. The sources accept no writes until `paused_until`, one hour later |
+        | `switched` | The cluster is live; start and cancel now get 409. The sources accept no writes; `notes` says how to release them |
         | `canceled` | A new import can be started |
         | `failed` | `problem` gives the reason, such as a wrong password, a cluster that is not empty, or a source that never responded. If copying had started, the cluster rejects writes until you restart, cancel or force the import |
       responses:
