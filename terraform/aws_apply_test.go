@@ -3,6 +3,8 @@ package terraform_test
 import (
 	"path/filepath"
 	"testing"
+
+	"github.com/redoubtdb/redoubt/internal/test/testenv"
 )
 
 // eightInstances takes a subnet from a resource, so that it is unknown in every plan that changes it.
@@ -47,6 +49,7 @@ module "redoubt" {
 `
 
 func TestEightInstancesRefusePlansThatLoseData(t *testing.T) {
+	testenv.Exhaustive(t)
 	t.Parallel()
 	const folder, protected = "probe", "has lifecycle.prevent_destroy set"
 	b := newBenchInTokyo(t)
