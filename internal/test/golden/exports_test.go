@@ -26,6 +26,9 @@ var notComparable = map[string][]string{
 // undocumented are changes to names that only Redoubt itself uses, and that the manual does not show.
 var undocumented = []string{
 	"./control/api.Data.CheckComplete: added", "./wal.(*Appender).WaitRoom: removed", "./wal.AppenderConfig.MaxQueue: removed",
+	"./control/api.Access.FinalSnapshots: removed",
+	"./control/spec.TemporaryRetention: value changed from 86400000000000 to 604800000000000",
+	"./etcdfence.(*Shard).Tail: changed from func(context.Context, uint64) (uint64, error) to func(context.Context, uint64) (uint64, Sealed, error)",
 }
 
 // What the Go packages of a release export is there, with types that its users' programs
