@@ -3,10 +3,12 @@ package node
 import (
 	"context"
 	"fmt"
+	"log/slog"
 	"strings"
 	"sync/atomic"
 	"time"
 
+	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/cadence"
 	"github.com/redoubtdb/redoubt/s3segments"
 	"github.com/redoubtdb/redoubt/snapshot"
@@ -70,9 +72,20 @@ func (p *leadership) requestLogCheck() {
 	}
 }
 
+// logCheckEnv is what a logChecker needs of its node.
+type logCheckEnv struct {
+	store      *s3segments.Store
+	shard      *etcdfence.Shard
+	log        *slog.Logger
+	saves      bool // a loss is made up for from a node's memory
+	due        func(last time.Time) bool
+	stillLeads func(context.Context, *leadership) error
+	note       func(*leadership, *snapshot.Loss)
+}
+
 // logChecker is the state of checkLog.
 type logChecker struct {
-	n        *Node
+	logCheckEnv
 	p        *leadership
 	checker  *snapshot.Checker
 	saver    memorySaver
@@ -84,7 +97,11 @@ type logChecker struct {
 // reports a loss, records it, and has a node save its memory. That object storage is away is no finding: it leaves
 // what was known.
 func (n *Node) checkLog(ctx context.Context, p *leadership) {
-	c := logChecker{n: n, p: p, checker: openChecker(n), saver: memorySaver{shard: n.shard, log: n.log}}
+	env := logCheckEnv{
+		store: n.store, shard: n.shard, log: n.log, saves: n.cfg.Snapshots.ScrubRate > 0,
+		due: n.checkDue, stillLeads: n.stillLeads, note: n.noteLog,
+	}
+	c := logChecker{logCheckEnv: env, p: p, checker: openChecker(n), saver: memorySaver{shard: n.shard, log: n.log}}
 	every := logCheckEvery(n.cfg.SegmentAge)
 	turn := time.NewTimer(every)
 	defer turn.Stop()
@@ -115,11 +132,11 @@ func (c *logChecker) takeTurn(ctx context.Context) {
 	if c.p.check.gap.Load() {
 		c.gapRead = false // it may have been acknowledged
 	}
-	if !c.n.checkDue(c.complete) {
+	if !c.due(c.complete) {
 		return
 	}
 	if err := c.checker.ReadOne(ctx); err != nil {
-		c.n.log.Debug("cannot read a segment to check it", "err", err)
+		c.log.Debug("cannot read a segment to check it", "err", err)
 	}
 	c.look(ctx)
 }
@@ -128,7 +145,7 @@ func (c *logChecker) readGap(ctx context.Context) {
 	if c.gapRead {
 		return
 	}
-	gap, err := c.n.shard.Gap(ctx)
+	gap, err := c.shard.Gap(ctx)
 	if err != nil {
 		return // an outage of etcd is reported elsewhere
 	}
@@ -140,23 +157,24 @@ func (c *logChecker) readGap(ctx context.Context) {
 func (c *logChecker) urgent(ctx context.Context) bool {
 	requested := c.p.check.requested.Swap(false)
 	saved := c.saver.finished(ctx)
-	_, unchecked := c.p.check.uncheckedOutage(c.n.store)
-	return requested || saved || (unchecked && !c.n.segments.Unavailable())
+	_, unchecked := c.p.check.uncheckedOutage(c.store)
+	_, away := c.store.Outage()
+	return requested || saved || (unchecked && !away)
 }
 
 func (c *logChecker) look(ctx context.Context) {
-	n, p := c.n, c.p
+	p := c.p
 	c.complete = time.Time{}
 	loss, err := c.checker.Look(ctx, p.sealedSeq())
 	if err == nil && loss != nil {
-		err = n.stillLeads(ctx, p)
+		err = c.stillLeads(ctx, p)
 	}
 	if err != nil {
-		n.log.Debug("cannot check the log in object storage", "err", err)
+		c.log.Debug("cannot check the log in object storage", "err", err)
 		return
 	}
 
-	n.noteLog(p, loss)
+	c.note(p, loss)
 	if loss == nil {
 		c.complete = time.Now()
 		c.saver.reset()
@@ -167,11 +185,11 @@ func (c *logChecker) look(ctx context.Context) {
 	}
 
 	// The record comes first, because the snapshot ends every other sign of the loss.
-	if err := recordGap(ctx, n, p, loss); err != nil {
-		n.log.Warn("cannot record the gap in the log", "err", err)
+	if err := recordGap(ctx, c.shard, p, loss); err != nil {
+		c.log.Warn("cannot record the gap in the log", "err", err)
 		return
 	}
-	if n.cfg.Snapshots.ScrubRate > 0 {
+	if c.saves {
 		c.saver.request(ctx)
 	}
 }

@@ -12,8 +12,8 @@ import (
 )
 
 // recordGap stores the warning that outlasts a loss.
-func recordGap(ctx context.Context, n *Node, p *leadership, loss *snapshot.Loss) error {
-	if err := n.shard.RecordGap(ctx, loss.Missing[0].First, loss.Last()); err != nil {
+func recordGap(ctx context.Context, shard *etcdfence.Shard, p *leadership, loss *snapshot.Loss) error {
+	if err := shard.RecordGap(ctx, loss.Missing[0].First, loss.Last()); err != nil {
 		return err
 	}
 	p.check.gap.Store(true)
@@ -29,7 +29,7 @@ func recordAnyGap(ctx context.Context, n *Node, p *leadership) error {
 	if loss == nil {
 		return nil
 	}
-	return recordGap(ctx, n, p, loss)
+	return recordGap(ctx, n.shard, p, loss)
 }
 
 // memorySaver asks for a snapshot from a node's memory while the log is incomplete. It belongs to one goroutine.
