@@ -29,6 +29,7 @@ func TestSessionStateIsClassified(t *testing.T) {
 		// Set by the node that serves the connection.
 		"e": unobserved, "client": unobserved, "peer": unobserved, "affinity": unobserved,
 		"shardWrite": unobserved, // only on sessions without a connection
+		"internal":   unobserved, // only on the sessions of Redoubt's own jobs and searches
 		"admitted":   unobserved, // follows from the carried login
 		"resumable":  unobserved, // each link has its own
 		"wrote":      unobserved, // WAIT also waits for the next primary's opening entry
