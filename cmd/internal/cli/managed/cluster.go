@@ -37,8 +37,9 @@ source cluster is not affected; "redoubt cluster show" shows how far back it can
 restored. Unless flags override them, the new cluster inherits the source's node memory,
 number of shards, cluster mode, ACL, default user, parameters, TLS setting and encryption.
 
-With --snapshot-name, the cluster inherits the parameters that the snapshot's cluster had.
---set and --unset change single ones, and --parameter-group-name replaces those of its group.`
+With --snapshot-name, the cluster inherits the parameters of the snapshot's cluster.
+--set and --unset change single ones, and --parameter-group-name replaces those of
+its group.`
 
 // Clusters returns the commands of clusters.
 func Clusters() *resource.Kind[spec.Cluster, spec.Cluster] {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/usage"
 	apiclient "github.com/redoubtdb/redoubt/control/client"
 	"github.com/redoubtdb/redoubt/control/spec"
 )
@@ -29,10 +30,16 @@ func inheritFromSnapshot(cmd *cobra.Command, c *apiclient.Client, in *spec.Clust
 		return fmt.Errorf("--snapshot-name: %w", err)
 	}
 	in.Parameters, err = source.Inherited(cmd.Flag("parameter-group-name").Value.String())
-	for name := range changes {
-		delete(in.Parameters, name)
+	if err != nil {
+		return err
 	}
-	return err
+	for parameter, value := range changes {
+		if _, inherited := in.Parameters[parameter]; value == nil && !inherited {
+			return usage.Errorf(cmd, "--unset: the cluster inherits no parameter %q from snapshot %s", parameter, name)
+		}
+		delete(in.Parameters, parameter)
+	}
+	return nil
 }
 
 func snapshotSource(ctx context.Context, c *apiclient.Client, name string) (spec.ParameterSource, error) {
