@@ -33,6 +33,7 @@ func (m *machine) importsThroughTheControlPlane() {
 	m.says(0, "import --cluster shop --status", "canceled")
 	m.says(0, start+" --background")
 	m.says(0, "import --cluster shop --switch", "point your applications")
+	m.says(1, "import --cluster shop --switch", "already switched")
 }
 
 // managesSnapshots checks which snapshots belong to the control plane.

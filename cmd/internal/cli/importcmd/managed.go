@@ -2,6 +2,7 @@ package importcmd
 
 import (
 	"context"
+	"fmt"
 
 	"github.com/spf13/cobra"
 
@@ -10,6 +11,7 @@ import (
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/managed"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/target"
 	"github.com/redoubtdb/redoubt/control/wire"
+	"github.com/redoubtdb/redoubt/internal/base/moment"
 )
 
 func (o *options) verb() target.Verb {
@@ -70,6 +72,9 @@ func (o *options) request(ctx context.Context, s *target.Session, call managed.C
 	case o.end:
 		return call.SwitchImport(wire.SwitchImport{Force: true})
 	case o.switchesOnly:
+		if err := refuseSecondSwitch(ctx, s); err != nil {
+			return nil, err
+		}
 		now, err = call.AwaitImport(wire.ImportFollowing)
 	default:
 		in := wire.NewImport{Sources: o.from, SkipUnsupported: o.config.SkipUnsupported, SkipUnsupportedIndexes: o.config.SkipUnsupportedIndexes}
@@ -79,4 +84,18 @@ func (o *options) request(ctx context.Context, s *target.Session, call managed.C
 		return now, err
 	}
 	return call.SwitchImport(wire.SwitchImport{WritersStopped: o.config.WritersStopped})
+}
+
+// refuseSecondSwitch fails if the control plane's import has been switched already. Its record says nothing about a
+// later import that runs elsewhere, whose source still accepts writes.
+func refuseSecondSwitch(ctx context.Context, s *target.Session) error {
+	now, err := s.API.Clusters.Import(ctx, s.Conn.Cluster)
+	if err != nil {
+		return err
+	}
+	if now.Phase != wire.ImportSwitched {
+		return nil
+	}
+	return fmt.Errorf("the control plane's import was already switched at %s, so nothing was changed. "+
+		"To switch a later import, stop it and repeat its command with --switch", moment.Format(now.Updated))
 }
