@@ -107,7 +107,9 @@ func (c *Cluster) findPrimary(ctx context.Context, except *Node) (*Node, error) 
 	n := c.Nodes[i]
 	db := c.Dial(n.Addr)
 	defer db.Close()
-	if err := db.Get(ctx, "no-such-key").Err(); !errors.Is(err, redis.Nil) {
+	err = db.Get(ctx, "no-such-key").Err()
+	switched := redis.HasErrorPrefix(err, "EXPORTING") // after an export's switch, that is the primary's answer
+	if !errors.Is(err, redis.Nil) && !switched {
 		return nil, fmt.Errorf("%s leads and answers a read with %v", n.ID, err)
 	}
 	return n, nil
