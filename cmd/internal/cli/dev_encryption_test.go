@@ -110,12 +110,12 @@ func TestDevEncryptsClustersWithKMS(t *testing.T) {
 	if err := l.primary("shop").Set(t.Context(), "k", "hello world", 0).Err(); err != nil {
 		t.Fatal(err)
 	}
-	l.cli("cluster", "snapshot", "create", "of-shop", "--cluster-name", "shop", "--wait")
 	l.cli("cluster", "delete", "with-tls", "--final-snapshot-name", "last", "--wait")
 
 	// The final snapshot that the control plane takes unasked is encrypted, and restores the data with its parameters.
 	final := regexp.MustCompile(`shop-final-\w+`).FindString(l.cli("cluster", "delete", "shop", "--wait"))
-	l.cli(append(create, "copy", "--tls-enabled=false", "--snapshot-name", final, "--unset", "timeout")...)
+	l.cli(append(create, "copy", "--tls-enabled=false", "--encrypt-snapshots", "--snapshot-name", final, "--unset", "timeout")...)
+	l.cli("cluster", "snapshot", "create", "of-copy", "--cluster-name", "copy", "--wait")
 	if got, err := l.primary("copy").Get(t.Context(), "k").Result(); got != "hello world" {
 		t.Errorf("from the final snapshot: %q, %v", got, err)
 	}
