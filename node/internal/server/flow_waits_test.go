@@ -414,6 +414,7 @@ func TestPausedWorkerIsClosedOnceOthersHaveWaitedLong(t *testing.T) {
 			}
 			time.Sleep(timeout)
 		}
+		synctest.Wait() // the evicted connection counts its loss as it closes
 		if (waited-flow.WritePatience).Abs() > 5*time.Second || s.Evicted() != 1 || s.DroppedWrites() != 1 {
 			t.Errorf("after waits of %v, %d clients were evicted, %d without a write's reply", waited, s.Evicted(), s.DroppedWrites())
 		}
