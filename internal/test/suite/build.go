@@ -36,9 +36,8 @@ func compileJobs(jobs []job, imports map[string][]string) []job {
 	return steps
 }
 
-// programJobs returns the steps that build the programs that the tier's tests start. A test that asks
-// package testenv for one of them then finds it up to date.
-func programJobs(t tier) []job {
+// programBuilds returns the programs that the tier's tests start.
+func programBuilds(t tier) []testenv.Build {
 	if t == quick {
 		return nil
 	}
@@ -53,8 +52,13 @@ func programJobs(t tier) []job {
 			testenv.Build{Program: "redoubt", Tags: []string{"nextlevel"}},
 		)
 	}
+	return builds
+}
+
+// programJobs returns the steps that build those programs, and the previous release.
+func programJobs(t tier) []job {
 	var steps []job
-	for _, b := range builds {
+	for _, b := range programBuilds(t) {
 		steps = append(steps, buildJob("build "+b.Path(), b.Race, b.Args()...))
 	}
 	if !t.basic() {

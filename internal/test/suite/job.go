@@ -57,6 +57,8 @@ type job struct {
 	checkptr    bool     // the plan has a rule for the package that checks memory
 	stressed    bool     // competes with the suite's CPU load on equal terms
 	members     []job    // of a batch
+	program     string   // the test program of a separated job, relative to the module
+	ownSlots    int      // of a separated job
 
 	before map[string]testResult // the tests that ended before an interruption, which skip names
 }
@@ -116,6 +118,9 @@ const slotsPerCPU = 3
 
 // slots returns how much of its queue the job occupies.
 func (j job) slots() int {
+	if j.ownSlots > 0 {
+		return j.ownSlots
+	}
 	switch j.kind {
 	case installation:
 		return 2 * slotsPerCPU
@@ -152,8 +157,14 @@ func (j job) name() string {
 	return j.pkg + " (" + strings.Join(notes, ", ") + ")"
 }
 
+// longTimeout limits a job in which no test is shortened.
+const longTimeout = "3h"
+
 // command returns the job's command line.
 func (j job) command() []string {
+	if j.program != "" {
+		return j.programCommand()
+	}
 	var args []string
 	if j.kind == compute && !j.stressed {
 		args = []string{"nice", "-n", "7"}
@@ -169,20 +180,9 @@ func (j job) command() []string {
 	if j.short {
 		args = append(args, "-timeout=60m", "-short")
 	} else {
-		args = append(args, "-timeout=3h")
+		args = append(args, "-timeout="+longTimeout)
 	}
-	if j.race {
-		args = append(args, "-race")
-	}
-	if j.kind.checksMemory() || j.checkptr && !j.race {
-		args = append(args, "-gcflags=-d=checkptr")
-	}
-	if j.kind.checksMemory() {
-		args = append(args, "-ldflags="+arena.PoisonFlag)
-	}
-	if j.broken {
-		args = append(args, "-tags=broken")
-	}
+	args = append(args, j.buildFlags()...)
 	if j.run != "" {
 		args = append(args, "-run="+j.run)
 	}
@@ -195,6 +195,24 @@ func (j job) command() []string {
 	args = append(args, "-p=1")
 	for _, member := range j.members {
 		args = append(args, "./"+member.pkg)
+	}
+	return args
+}
+
+// buildFlags returns the flags that build the job's tests.
+func (j job) buildFlags() []string {
+	var args []string
+	if j.race {
+		args = append(args, "-race")
+	}
+	if j.kind.checksMemory() || j.checkptr && !j.race {
+		args = append(args, "-gcflags=-d=checkptr")
+	}
+	if j.kind.checksMemory() {
+		args = append(args, "-ldflags="+arena.PoisonFlag)
+	}
+	if j.broken {
+		args = append(args, "-tags=broken")
 	}
 	return args
 }

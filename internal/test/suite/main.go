@@ -13,6 +13,9 @@
 // The tiers ci and all add the static checks, the race detector and the broken variants. Only all runs every
 // test at its full length. With -after-core, ci does not repeat what the last run of core has passed.
 //
+// In the tier all, each long test of a whole cluster is a job of its own. Several run at once, as far as their CPU time
+// in the last run allows, and the longest starts first.
+//
 // With -resume, the result of each job is saved in bin/results as it ends, under a checksum of the work tree. A later
 // run on the same tree takes over these results, including the failures, and runs only the other jobs. An interrupted
 // job with whole clusters continues with the top-level tests that had not ended.
@@ -31,6 +34,7 @@ import (
 	"errors"
 	"flag"
 	"fmt"
+	"io/fs"
 	"os"
 	"os/signal"
 	"regexp"
@@ -82,6 +86,12 @@ func run(args []string) (err error) {
 	}
 	if *afterCore && s.tier == ci {
 		if s.earlier, err = readRecords(recordFile(core)); err != nil {
+			return err
+		}
+	}
+	if s.tier == all {
+		s.measured, err = readRecords(recordFile(all))
+		if err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return err
 		}
 	}

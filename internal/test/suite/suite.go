@@ -31,6 +31,7 @@ type suite struct {
 	tier     tier
 	whole    bool     // neither packages nor single tests are selected
 	earlier  []record // of tests that are not repeated
+	measured []record // the tier's last run, if it separates long tests
 	required []requirement
 	cpus     int
 	change   change // in the tiers changed and stress
@@ -99,11 +100,17 @@ func (s *suite) run(ctx context.Context, patterns []string) error {
 	}
 	jobs = s.shard.jobs(jobs, s.tests)
 	jobs, s.results = withoutIdle(jobs, s.tests, s.tier)
+	if s.tier == all {
+		jobs = separated(jobs, s.tests, s.measured)
+	}
 	if s.resume {
 		jobs = s.withoutDone(jobs)
 	}
 	fmt.Fprintln(s.out, "== building, which takes minutes with an empty cache")
-	s.queue(ctx, slices.Concat(compileJobs(jobs, s.imports), programs), 1)
+	s.queue(ctx, slices.Concat(compileJobs(jobs, s.imports), programs, testProgramJobs(jobs)), 1)
+	if s.whole {
+		s.plainEnv = append(s.plainEnv, testenv.UpToDate(programBuilds(s.tier)))
+	}
 
 	if s.tier == stress {
 		return s.stress(ctx, jobs)

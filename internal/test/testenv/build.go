@@ -5,6 +5,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"syscall"
@@ -46,6 +47,19 @@ func (b Build) Args() []string {
 	}
 }
 
+// upToDateVar lists the paths of the binaries that the suite has built for this run.
+const upToDateVar = "REDOUBT_TEST_UP_TO_DATE"
+
+// UpToDate returns an entry for the environment of tests, with which they use these binaries as they are.
+// The go command would take seconds in each process to find that nothing has changed.
+func UpToDate(built []Build) string {
+	var paths []string
+	for _, b := range built {
+		paths = append(paths, b.Path())
+	}
+	return upToDateVar + "=" + strings.Join(paths, " ")
+}
+
 // builds has a func() error for each path. A build takes minutes, so it must not block tests that use another.
 var builds sync.Map
 
@@ -62,6 +76,10 @@ func (b Build) Binary(t TB) string {
 }
 
 func (b Build) run(root string) error {
+	if slices.Contains(strings.Fields(os.Getenv(upToDateVar)), b.Path()) {
+		return nil
+	}
+
 	lock, err := lockDir(filepath.Join(root, filepath.Dir(b.Path())))
 	if err != nil {
 		return err
