@@ -40,7 +40,6 @@ ci: test ## make test, then linters, the race detector, broken variants, Terrafo
 	@scripts/test ci -after-core
 
 test-all: ## make ci with every version, round and fault campaign; continues an interrupted run of the same tree (SHARD=1/3)
-	@scripts/test core -resume $(call flag,shard,SHARD)
 	@scripts/test all -resume $(call flag,shard,SHARD)
 
 test-changed: ## the long tests of the features that a change touches (BASE=main; ARGS=-n lists them)

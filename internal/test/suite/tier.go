@@ -14,7 +14,7 @@ const (
 	quick tier = testenv.QuickTier // make quick
 	core  tier = testenv.CoreTier  // make test
 	ci    tier = testenv.CITier    // make ci, after core
-	all   tier = "all"             // make test-all, after core
+	all   tier = "all"             // make test-all
 
 	changed    tier = "changed"              // make test-changed
 	stress     tier = "stress"               // make stress
