@@ -348,5 +348,8 @@ func TestVerificationRunsByDefaultAndLogsNothing(t *testing.T) {
 				t.Fatalf("want %d rounds and %d entries, got %+v and %d", want, tail, r, n.committedSeq())
 			}
 		}
+		if got := n.verifier.Record().Interval; got != 24*time.Hour {
+			t.Errorf("rounds are %v apart, want a day", got)
+		}
 	})
 }

@@ -69,6 +69,20 @@ func TestTailIsBoundedAndFreed(t *testing.T) {
 	}
 }
 
+// The manual promises an RPO of 0 for a head of up to 64 MiB.
+func TestTailHoldsTheDocumentedHead(t *testing.T) {
+	const head, entrySize, overhead = 64 << 20, 64 << 10, 256
+	tail, payload := NewTail(TailLimit), make([]byte, entrySize-overhead)
+	defer tail.Close()
+	_, _ = rand.Read(payload)
+	for range head / entrySize {
+		commit(tail, 1, payload)
+	}
+	if run := committed(t, tail); len(run) != head/entrySize {
+		t.Errorf("%d entries are retained, of %d", len(run), head/entrySize)
+	}
+}
+
 func TestStoredObjectsOfFormat1(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		ctx, store := t.Context(), world.New(t, 1).Process("admin", "c").Store
