@@ -14,6 +14,7 @@ var coreTests = []requirement{{"sim", "TestSimulation"}, {"sim", "TestShardedSim
 var requiredSections = []struct{ page, heading string }{
 	{"docs/ARCHITECTURE.md", "Invariants"},
 	{"docs/internals/testing.md", "Continuous integration"},
+	{"docs/internals/testing.md", "Tests for each guarantee"},
 }
 
 // serverTestsWithLargeValues spend their time on copying, which the race detector tracks byte by byte.
