@@ -75,7 +75,16 @@ func TestTailHoldsTheDocumentedHead(t *testing.T) {
 	tail, payload := NewTail(TailLimit), make([]byte, entrySize-overhead)
 	defer tail.Close()
 	_, _ = rand.Read(payload)
-	for range head / entrySize {
+
+	// These stay in memory after they are sealed, because the head's first entry shares their chunk.
+	const sealed = 16
+	for range sealed {
+		commit(tail, 1, payload)
+	}
+	for i := range head / entrySize {
+		if i == 1 {
+			tail.Sealed(sealed)
+		}
 		commit(tail, 1, payload)
 	}
 	if run := committed(t, tail); len(run) != head/entrySize {

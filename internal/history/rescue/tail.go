@@ -12,8 +12,9 @@ import (
 )
 
 const (
-	// TailLimit is how many bytes a node retains. The head is larger only while sealing is far behind.
-	TailLimit = 64 << 20
+	// TailLimit is how many bytes a node retains: a head of 64 MiB, and the sealed entries that share its first chunk.
+	// The head is larger only while sealing is far behind.
+	TailLimit = 64<<20 + chunkSize
 
 	chunkSize = 1<<20 + 64<<10 // fits the largest entry that etcd stores in one key
 
