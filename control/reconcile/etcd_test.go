@@ -22,6 +22,7 @@ func TestEtcd(t *testing.T) {
 	t.Run("UnfitLeaderResigns", func(t *testing.T) { unfitLeaderResigns(t, cli) })
 	t.Run("Project", func(t *testing.T) { projects(t, cli) })
 	t.Run("CopiesInherit", func(t *testing.T) { copiesInherit(t, cli) })
+	t.Run("SnapshotsRecordInheritedParameters", func(t *testing.T) { snapshotsRecordInheritedParameters(t, cli) })
 	t.Run("Watch", func(t *testing.T) { watches(t, cli) })
 	t.Run("DeposedCannotReshard", func(t *testing.T) { deposedCannotReshard(t, cli) })
 }

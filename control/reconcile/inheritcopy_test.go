@@ -103,3 +103,23 @@ func copiesInherit(t *testing.T, cli *clientv3.Client) {
 	drill.Spec.Drill = true
 	pass(drill, here, there, "")
 }
+
+// snapshotsRecordInheritedParameters covers clusters whose parameters are in neither their spec nor their group.
+func snapshotsRecordInheritedParameters(t *testing.T, cli *clientv3.Client) {
+	shards := EtcdShards{Client: cli, Fence: Fence{Key: "/absent"}}
+	if err := shards.Project(t.Context(), "heir", project(Access{}, map[string]string{spec.ModuleDialect: "valkey"})); err != nil {
+		t.Fatal(err)
+	}
+	d := &Driver{cfg: Config{Store: emptyGroupStore{}, Shards: shards}}
+	got, err := d.parametersInEffect(t.Context(), &Cluster{Name: "heir", Spec: spec.Cluster{Drill: true}})
+	if err != nil || got[spec.ModuleDialect] != "valkey" {
+		t.Errorf("a snapshot would record %v, %v", got, err)
+	}
+}
+
+// emptyGroupStore has only parameter groups without values.
+type emptyGroupStore struct{ Store }
+
+func (emptyGroupStore) Parameters(context.Context, string) (Parameters, error) {
+	return Parameters{}, nil
+}
