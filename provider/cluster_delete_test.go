@@ -41,7 +41,12 @@ func TestReplacementLeavesAFinalSnapshot(t *testing.T) {
 	w.configure(cluster(restored + "skip_final_snapshot = true"))
 	w.apply()
 	hasDialect("valkey")
+	says(0, "valkey", "show")
 	w.empty()
+
+	// An apply that has lost its result adopts the cluster, although the configuration names no parameters.
+	says(0, "Removed", "state", "rm", main)
+	w.apply()
 	w.configure(cluster(restored + "parameters = {}"))
 	says(0, "1 destroyed", "apply", "-auto-approve", "-replace="+main)
 	hasDialect("")
@@ -50,4 +55,11 @@ func TestReplacementLeavesAFinalSnapshot(t *testing.T) {
 	c.failing("clusters/main", "the bucket is full")
 	c.hold(wire.Snapshots)
 	says(1, "redoubt cluster delete main --skip-final-snapshot", "destroy", "-auto-approve")
+}
+
+// An older control plane takes a final snapshot only if the request asks for it.
+func TestDeletionAsksForAFinalSnapshot(t *testing.T) {
+	if d := new(clusterModel).deletion(); !d.DefaultFinalSnapshot {
+		t.Errorf("the request is %+v", d)
+	}
 }

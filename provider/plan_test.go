@@ -40,6 +40,7 @@ func TestRefusedWhenPlanned(t *testing.T) {
 		{cluster(`engine_version = ""`), "string length must be at least 1"},
 		{cluster(`name_prefix = "x-"`), `"name_prefix" cannot be specified when "name" is specified`},
 		{cluster(`final_snapshot_name = "Last"`), "Must begin with a lowercase letter"},
+		{cluster("final_snapshot_name = \"last\"\nskip_final_snapshot = true"), "Cannot be combined with final_snapshot_name"},
 		{cluster("snapshot_name = \"s\"\nsnapshot_uris = [\"s3://b/x.rdb\"]"), "not both"},
 		{cluster(`snapshot_uris = ["s3://b/x.rdb", "http://b/x"]`), "Must be an RDB file such as"},
 		{cluster(`availability_zones = ["a", "b c"]`), `not "b c".`},
