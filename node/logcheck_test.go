@@ -60,6 +60,11 @@ func TestOutageLastsUntilTheLogIsChecked(t *testing.T) {
 			t.Fatal(err)
 		}
 
+		infoSealedLog(func(name string, value any) {
+			if name == "sealed_log" && value == "ok" {
+				t.Error("INFO gives the all-clear before the check")
+			}
+		}, n, n.leading.Load())
 		for ended := time.Now(); ; time.Sleep(10 * time.Millisecond) {
 			v := vitalsOf(n)
 			if v.MissingEntries > 0 {
@@ -75,6 +80,30 @@ func TestOutageLastsUntilTheLogIsChecked(t *testing.T) {
 	})
 }
 
+func TestVitalsSayHowOldTheLogCheckIs(t *testing.T) {
+	simulate(t, func(t *testing.T, s simulated) {
+		n, _ := s.sealedShard(0)
+		const idle = 10 * time.Second
+		time.Sleep(idle)
+		if age := vitalsOf(n).SinceLogCheck; age < idle {
+			t.Errorf("after %v without a check, its age is %v", idle, age)
+		}
+	})
+}
+
+func TestScrubRecordsTheGapThatItMakesUpFor(t *testing.T) {
+	simulate(t, func(t *testing.T, s simulated) {
+		n, _ := s.sealedShard(scrub.DefaultRate)
+		s.deleteObjects("shards/0000/segments/")
+		if err := n.scrubbing.scrubber.Replace(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		if gap, err := n.shard.Gap(t.Context()); err != nil || gap == nil {
+			t.Errorf("the snapshot would hide the loss: %+v, %v", gap, err)
+		}
+	})
+}
+
 func TestHealthCheckCanAskForALogCheck(t *testing.T) {
 	simulate(t, func(t *testing.T, s simulated) {
 		n, _ := s.sealedShard(0)
@@ -83,6 +112,27 @@ func TestHealthCheckCanAskForALogCheck(t *testing.T) {
 		time.Sleep(2 * logCheckMin)
 		if v := vitalsOf(n); v.MissingEntries == 0 {
 			t.Errorf("%+v", v)
+		}
+	})
+}
+
+func TestStandbyLeavesALossToItsMirror(t *testing.T) {
+	simulate(t, func(t *testing.T, s simulated) {
+		n, _ := s.sealedShard(scrub.DefaultRate)
+		if err := n.region.modes().End(t.Context(), 1, "other"); err != nil {
+			t.Fatal(err)
+		}
+		awaitTrue(t, "a read-only term", func() bool {
+			p := n.leading.Load()
+			return p != nil && p.standby
+		})
+		s.deleteObjects("shards/0000/segments/")
+		n.reportStatus(insight.Question{CheckLog: true})
+		time.Sleep(15 * time.Second)
+
+		gap, err := n.shard.Gap(t.Context())
+		if v := vitalsOf(n); err != nil || gap != nil || v.MissingEntries == 0 {
+			t.Errorf("%d entries are missing, and the gap is %+v, %v", v.MissingEntries, gap, err)
 		}
 	})
 }
