@@ -58,7 +58,7 @@ type validLease struct{}
 func (validLease) Valid() bool { return true }
 
 func TestStandbyRefusesCurrentReads(t *testing.T) {
-	const answered, former, notFresh = "$1 v", "-READONLY You can't read against a standby", "-MASTERDOWN No fresh read"
+	const answered, former, notFresh = "$1 v", "-READONLY You can't read against a standby", "-MASTERDOWN No fresh read: this cluster is a standby"
 	for _, c := range []struct {
 		wasPrimary, leads, freshByDefault bool
 		affinity                          engine.Affinity
@@ -70,6 +70,7 @@ func TestStandbyRefusesCurrentReads(t *testing.T) {
 		{wasPrimary: true, leads: true, affinity: engine.ThePrimary, first: "CLIENT FRESH ON", want: notFresh},
 		{wasPrimary: true, leads: true, affinity: engine.ThePrimary, first: "READONLY", want: answered},
 		{wasPrimary: true, leads: true, affinity: engine.AnyReplica, first: "PING", want: answered},
+		{wasPrimary: true, affinity: engine.SentinelReplica, first: "PING", want: former}, // it may have just stepped down
 		{wasPrimary: true, affinity: engine.AnyReplica, first: "PING", want: answered},
 		{wasPrimary: true, affinity: engine.AnyReplica, first: "CLIENT FRESH ON", want: notFresh},
 		{leads: true, affinity: engine.ThePrimary, first: "PING", want: answered},
