@@ -7,25 +7,28 @@ import (
 	"testing"
 	"time"
 
+	"github.com/redoubtdb/redoubt/internal/storage/bucketkeys"
 	"github.com/redoubtdb/redoubt/internal/storage/level"
 	"github.com/redoubtdb/redoubt/internal/test/logtest"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 	"github.com/redoubtdb/redoubt/node/keyspace"
+	"github.com/redoubtdb/redoubt/s3segments"
 	"github.com/redoubtdb/redoubt/snapshot"
 	"github.com/redoubtdb/redoubt/wal"
 )
 
-// repair replaces the data after an entry by the one key k.
-func repair(t *testing.T, w *logtest.Log, s *Source, at wal.Position, value string) {
+// repair replaces the data after an entry by the one key k, and returns the snapshot's name.
+func repair(t *testing.T, w *logtest.Log, s *Source, at wal.Position, value string) (name string) {
 	t.Helper()
 	ks := keyspace.New(keyspace.Config{})
 	defer ks.Close()
 	ks.DB(0).SetString([]byte("k"), []byte(value))
 	r := snapshot.Repair{Repo: s.cluster.Snapshots, Source: snapshot.Source{Slots: "0-16383", Head: w.Head}}
-	_, err := r.PublishMemory(t.Context(), func(_ context.Context, to io.Writer) (snapshot.Shard, error) {
+	name, err := r.PublishMemory(t.Context(), func(_ context.Context, to io.Writer) (snapshot.Shard, error) {
 		return snapshot.WriteMemory(to, ks, at, level.First, w.Now, time.Now(), func() bool { return true })
 	})
 	must(t, err)
+	return name
 }
 
 func wantRepaired(t *testing.T, err error, seq uint64) *RepairedError {
@@ -72,6 +75,17 @@ func TestStreamEndsAtARepair(t *testing.T) {
 	repair(t, w, s, later, "0")
 	_, err = read(t, s, fresh[0].Position.String(), Options{})
 	wantRepaired(t, err, later.Seq)
+}
+
+func TestStreamEndsAtARepairWithADamagedManifest(t *testing.T) {
+	w, s := start(t)
+	at := w.Write("0 SET k 1")
+	manifest := bucketkeys.Manifest(repair(t, w, s, at, "7"))
+	must(t, w.Store.Delete(t.Context(), manifest))
+	must(t, w.Store.Put(t.Context(), manifest, []byte("{"), s3segments.PutOptions{}))
+
+	_, err := read(t, s, Position{Entry: at}.String(), Options{})
+	wantRepaired(t, err, at.Seq)
 }
 
 func TestIdleStreamLearnsOfARepair(t *testing.T) {
