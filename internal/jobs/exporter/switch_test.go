@@ -243,3 +243,28 @@ func TestSnapshotAfterASwitch(t *testing.T) {
 	copied.AddNodes(1, cluster.NodeOptions{})
 	contains(t, peer{t, copied.Primary().Addr}.do("INCR k"), "2")
 }
+
+func TestSwitchChecksIndexesUntilItsCommit(t *testing.T) {
+	testenv.Extended(t)
+	s, server := startSource(t, 1), startTarget(t, testenv.RedisDebian)
+	s.serve()
+	server.follow(s.addr(0))
+
+	t.Log("an index is created after the first check")
+	create := func(net.Conn) { s.primary().do("FT.CREATE docs SCHEMA title TEXT") }
+	contains(t, s.switchWith(patience, "STOP", create, server), "lacks these search indexes", "No export stops")
+	contains(t, server.do("ROLE"), "slave")
+}
+
+func TestSwitchRefusesATargetThatItCannotRelease(t *testing.T) {
+	testenv.Extended(t)
+	s, server := startSource(t, 1), startTarget(t, testenv.RedisDebian)
+	s.serve()
+	server.follow(s.addr(0))
+	server.do("CONFIG SET min-replicas-to-write 9999; ACL SETUSER default -config|set")
+	s.says(1, "export --switch --to "+server.addr, "send it CONFIG SET min-replicas-to-write 0", "Nothing was changed")
+
+	server.do("ACL SETUSER default +config|set")
+	s.says(0, "export --switch --to "+server.addr, "was sent CONFIG SET")
+	server.do("SET k v")
+}

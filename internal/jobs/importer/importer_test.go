@@ -31,7 +31,7 @@ func TestImport(t *testing.T) {
 		"failover to a replica": failoverToReplica, "failover without a replica": failoverWithoutReplica,
 		"write quorum": writeQuorumExcludesImporter, "sentinel": sentinelIgnoresImporter, "source shuts down": sourceShutsDown,
 		"valkey migration": valkeyMigration, "redis migration": redisMigration, "send fails after its reply": sendFailsAfterItsReply,
-		"source refuses writes": sourceRefusesWrites, "source holds writes": sourceHoldsWrites,
+		"source refuses writes": sourceRefusesWrites, "source holds writes": sourceHoldsWrites, "pause has no end": pauseHasNoEnd,
 	}
 	for i, build := range []testenv.RedisBuild{testenv.Redis62, testenv.RedisDebian, testenv.Redis74, testenv.Redis8, testenv.Valkey9} {
 		cases[string(build)] = func(t *testing.T, to *peer) {
@@ -486,19 +486,23 @@ func commandLine(t *testing.T, to *peer) {
 	from.do("SET k v; ACL SETUSER mover on >hunter2 ~* +@read +@connection +@transaction +info +psync +replconf +function|list +cluster|nodes")
 	to.do("ACL SETUSER admin on >hunter2too ~* +@all")
 	cert, key := files.Issue("mover")
-	run := func(code int, want string, args ...string) {
+	run := func(code int, want string, args ...string) string {
 		t.Helper()
 		out, got, err := testenv.Run(t.Context(), testenv.Command{Name: "import", Path: testenv.Redoubt(t), Env: []string{"REDOUBT_TO_PASSWORD=hunter2too"},
 			Args: append([]string{"import", "--to", "redis://admin@" + to.Address}, args...), Forbid: append([]string{"hunter2"}, testenv.RedoubtForbid...)})
 		if err != nil || got != code || !strings.Contains(out, want) {
 			t.Fatalf("%q: exit %d, %v:\n%s", args, got, err, out)
 		}
+		return out
 	}
 	run(2, "%2F", "--from", "redis://:hunter2/x@"+from.Address)
 	run(2, "takes no arguments", "redis://:hunter2@"+from.Address)
 	run(1, "--from-ca", "--from", "rediss://mover:hunter2@127.0.0.1:"+port)
-	run(0, "Point your applications", "--from", "rediss://mover@127.0.0.1:"+port, "--from-ca", files.CAFile, "--from-cert", cert, "--from-key", key,
+	out := run(0, "Point your applications", "--from", "rediss://mover@127.0.0.1:"+port, "--from-ca", files.CAFile, "--from-cert", cert, "--from-key", key,
 		"--from-password-file", files.Write("password", []byte("\ufeffhunter2\r\n")), "--switch")
+	if !strings.Contains(out, "wait without a reply") {
+		t.Errorf("without --pause, the source must hold writes until it is released:\n%s", out)
+	}
 	run(1, "no import is in progress", "--abort")
 	to.want("GET k", "v")
 }

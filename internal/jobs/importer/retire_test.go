@@ -1,7 +1,11 @@
 package importer
 
 import (
+	"net"
+	"regexp"
+	"strconv"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -76,6 +80,47 @@ func sourceHoldsWrites(t *testing.T, to *peer) {
 		from.do(printedRelease(t, result))
 		must(t, <-written)
 	}
+}
+
+// pauseHasNoEnd reads the duration from the wire, because Redis does not report when a pause ends.
+func pauseHasNoEnd(t *testing.T, to *peer) {
+	from := startSource(t, testenv.RedisDebian)
+	pause := regexp.MustCompile(`\nPAUSE\r\n\$\d+\r\n(\d+)\r`)
+	var lastMillis atomic.Int64
+	c := config(to, from)
+	c.Sources[0] = from.tapped(func(_ net.Conn, sent []byte) {
+		if m := pause.FindSubmatch(sent); m != nil {
+			millis, _ := strconv.ParseInt(string(m[1]), 10, 64) // 0 fails the test
+			lastMillis.Store(millis)
+		}
+	})
+	begin(t, c).switched()
+	if last := time.Duration(lastMillis.Load()) * time.Millisecond; last < 10*365*24*time.Hour {
+		t.Errorf("a source that cannot be configured would accept writes after %v", last)
+	}
+}
+
+// Scripts of Redis 6.2 ignore min-replicas-to-write, so only the pause stops them.
+func TestRetireKeepsAnOldSourcePaused(t *testing.T) {
+	from := startSource(t, testenv.Redis62)
+	conn, in, err := from.inspect(t.Context())
+	must(t, err)
+	b, err := (&attempt{importer: new(importer)}).chooseBrake(conn, in)
+	must(t, err)
+	must(t, b.apply(conn, forever))
+	notes := retireAll([]*stopped{{source: &source{Server: from.Server}, control: conn, brake: b, final: in}}, 0)
+
+	written := make(chan error, 1)
+	go func() { // ends with the test's context
+		_, err := from.try([]string{"EVAL", "return redis.call('INCR','n')", "0"})
+		written <- err
+	}()
+	eventually(t, "the script to wait or end", func() bool { return len(written) > 0 || from.info().Int("blocked_clients") == 1 })
+	if len(written) > 0 {
+		t.Fatalf("the script has run: %v", <-written)
+	}
+	from.do(printedRelease(t, Result{Switched: true, Notes: notes}))
+	must(t, <-written)
 }
 
 // TestRetireAnswersTheWritesThatWait needs no cluster.
