@@ -106,6 +106,9 @@ func TestDevEncryptsClustersWithKMS(t *testing.T) {
 	l := startLaptopWith(t, []string{"AWS_ENDPOINT_URL_KMS=" + front.URL, "AWS_EC2_METADATA_DISABLED=true"}, "--encryption-key", "awskms:"+kms.NewKey())
 	create := []string{"cluster", "create", "--node-memory", "64MiB", "--acl-name", "open-access", "--num-replicas-per-shard", "0", "--wait"}
 	l.cli(append(create, "with-tls")...)
+	if out := l.cli("cluster", "show", "with-tls", "--json"); !strings.Contains(out, `"encrypt_snapshots": true`) {
+		t.Errorf("the key does not imply encrypted snapshots: %s", out)
+	}
 	l.cli(append(create, "shop", "--tls-enabled=false", "--encrypt-snapshots=false", "--set", "module-dialect=valkey,timeout=500")...)
 	if err := l.primary("shop").Set(t.Context(), "k", "hello world", 0).Err(); err != nil {
 		t.Fatal(err)
@@ -167,5 +170,14 @@ func TestDirectSnapshotIsEncryptedAsTheSpecSays(t *testing.T) {
 	}
 	if found := storedInDev(t, dir, "hello world"); len(found) > 0 {
 		t.Error("the snapshot is in plain text")
+	}
+}
+
+func TestDevKeepsPlainSnapshotsIfAsked(t *testing.T) {
+	testenv.Extended(t)
+	t.Parallel()
+	l := startLaptopWith(t, nil, "--encryption-key", keytest.File(t), "--encrypt-snapshots=false")
+	if l.ready().EncryptSnapshots {
+		t.Error("the key has overridden --encrypt-snapshots=false")
 	}
 }

@@ -36,7 +36,7 @@ func TestRecoveryResumesAfterEveryStep(t *testing.T) {
 	for i := range maxOps + 30 {
 		old.put(fmt.Sprint(tokensPrefix, i), stamped(longAgo))
 	}
-	for _, key := range []string{eventsPrefix + "1", etcdset.Prefix + "east", controlPrefix + "ca/shop", "/redoubt/shop/parameters/timeout", "/redoubt/shop/export"} {
+	for _, key := range []string{eventsPrefix + "1", etcdset.Prefix + "east", controlPrefix + "ca/shop", controlPrefix + "founding", "/redoubt/shop/parameters/timeout", "/redoubt/shop/export"} {
 		old.put(key, "\xff"+key)
 	}
 	old.mustSave()
