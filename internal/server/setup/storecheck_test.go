@@ -21,6 +21,15 @@ type quirk func(*http.Request) *http.Response
 
 // wantStoreCheck checks s3://bucket/prod in memory. It must be refused with a text, or accepted if that is empty.
 func wantStoreCheck(t *testing.T, r Request, refusal string, q quirk) {
+	err := checkQuirkyStore(t, r, q)
+	if refusal == "" {
+		must(t, err)
+	} else if !roster.IsRefusal(err) || !strings.Contains(err.Error(), refusal) {
+		t.Errorf("got %v, want a refusal with %s", err, refusal)
+	}
+}
+
+func checkQuirkyStore(t *testing.T, r Request, q quirk) (result error) {
 	bubble.Test(t, func(t *testing.T) {
 		network := fabric.New(1)
 		defer network.Close()
@@ -46,13 +55,9 @@ func wantStoreCheck(t *testing.T, r Request, refusal string, q quirk) {
 		defer bucket.Close()
 
 		s := setup{request: r, log: servertest.Quiet}
-		err = s.checkStore(t.Context(), bucket)
-		if refusal == "" {
-			must(t, err)
-		} else if !roster.IsRefusal(err) || !strings.Contains(err.Error(), refusal) {
-			t.Errorf("got %v, want a refusal with %s", err, refusal)
-		}
+		result = s.checkStore(t.Context(), bucket)
 	})
+	return result
 }
 
 func TestInitRefusesAStoreThatFailsOnlyTheWholeCheck(t *testing.T) {
@@ -64,10 +69,34 @@ func TestInitRefusesAStoreThatFailsOnlyTheWholeCheck(t *testing.T) {
 	})
 }
 
+func TestInitFailsIfACheckCannotRun(t *testing.T) {
+	err := checkQuirkyStore(t, Request{}, func(r *http.Request) *http.Response {
+		if r.URL.Query().Has("uploads") {
+			return badobjects.Refuse(r, http.StatusForbidden, "AccessDenied")
+		}
+		return nil
+	})
+	if err == nil || !strings.Contains(err.Error(), `"large-write"`) {
+		t.Errorf("on a store that forbids uploads in parts: %v", err)
+	}
+}
+
 func TestInitAcceptsABucketThatForbidsDeletions(t *testing.T) {
 	wantStoreCheck(t, Request{}, "", func(r *http.Request) *http.Response {
 		if r.URL.Query().Has("delete") {
 			return badobjects.Refuse(r, http.StatusForbidden, "AccessDenied")
+		}
+		return nil
+	})
+}
+
+func TestInitRunsTheWholeCheckOnABucketThatForbidsDeletions(t *testing.T) {
+	wantStoreCheck(t, Request{}, `"large-conditional-write"`, func(r *http.Request) *http.Response {
+		if r.URL.Query().Has("delete") {
+			return badobjects.Refuse(r, http.StatusForbidden, "AccessDenied")
+		}
+		if r.Method == http.MethodPost {
+			r.Header.Del("If-None-Match")
 		}
 		return nil
 	})
