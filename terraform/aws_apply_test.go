@@ -18,6 +18,11 @@ variable "multi_region_key" {
   default = "primary"
 }
 
+variable "primary_key_arn" {
+  type    = string
+  default = null
+}
+
 variable "first_zone" {
   default = "ap-northeast-1a"
 }
@@ -40,6 +45,7 @@ module "redoubt" {
   etcd_binary      = { url = "s3://artifacts/etcd.tar.gz", sha256 = local.sha256 }
   cluster_keys     = var.cluster_keys
   multi_region_key = var.multi_region_key
+  primary_key_arn  = var.primary_key_arn
   existing_vpc = {
     vpc_id          = "vpc-1"
     route_table_ids = []
@@ -66,4 +72,16 @@ func TestEightInstancesRefusePlansThatLoseData(t *testing.T) {
 	b.mustRun(t, folder, "state", "rm", `module.redoubt.module.storage.aws_kms_key.cluster["shop"]`, "module.redoubt.terraform_data.multi_region_key_in_use")
 	b.mustRun(t, folder, "plan", "-no-color", "-var=cluster_keys=[]", "-var=multi_region_key=off",
 		"-var=first_zone=ap-northeast-1b", `-replace=module.redoubt.module.etcd.terraform_data.place["etcd-0"]`)
+}
+
+func TestEightInstancesKeepTheReplicaOfAKey(t *testing.T) {
+	testenv.Exhaustive(t)
+	t.Parallel()
+	const folder, replica = "probe", "-var=multi_region_key=replica"
+	const primary = "-var=primary_key_arn=arn:aws:kms:eu-central-1:123456789012:key/mrk-"
+	b := newBenchInTokyo(t)
+	write(t, filepath.Join(b.dir, folder, "main.tf"), eightInstances)
+	b.mustRun(t, folder, "init", "-no-color", "-backend=false")
+	b.mustRun(t, folder, "apply", "-auto-approve", "-no-color", replica, primary+"1")
+	b.wantRefusal(t, folder, "has lifecycle.prevent_destroy set", replica, primary+"2")
 }
