@@ -211,7 +211,7 @@ func (s *Store) Close() { s.http.CloseIdleConnections() }
 func (s *Store) Check(ctx context.Context) error {
 	return s.do(ctx, "HeadBucket", s.bucket, 0, func(ctx context.Context, _ *attempt) error {
 		err := s.backend.check(ctx)
-		if hasCode(err, "NoSuchBucket") {
+		if IsNoBucket(err) {
 			return fmt.Errorf("bucket does not exist: %w", err)
 		}
 		return err

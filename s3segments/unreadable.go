@@ -100,6 +100,9 @@ func hasCode(err error, code string) bool {
 	return ok && api.ErrorCode() == code
 }
 
+// IsNoBucket reports whether the store has answered that the bucket does not exist.
+func IsNoBucket(err error) bool { return hasCode(err, "NoSuchBucket") }
+
 // isArchived reports that the store itself says that the object is in an archive class, which needs no witness.
 func isArchived(err error) bool { return hasCode(err, "InvalidObjectState") }
 
@@ -108,7 +111,7 @@ func isArchived(err error) bool { return hasCode(err, "InvalidObjectState") }
 func mayBeOfObject(err error) bool {
 	_, unsigned := errors.AsType[*CredentialsError](err)
 	op, ofNetwork := errors.AsType[*net.OpError](err)
-	unreached := unsigned || ofNetwork && op.Op == "dial" || errors.Is(err, errForeign) || hasCode(err, "NoSuchBucket")
+	unreached := unsigned || ofNetwork && op.Op == "dial" || errors.Is(err, errForeign) || IsNoBucket(err)
 	slow := errors.Is(err, errNoAnswer) && errors.Is(err, errBody)
 	return !unreached && !slow
 }

@@ -20,6 +20,7 @@ import (
 	"github.com/redoubtdb/redoubt/internal/server/peer"
 	"github.com/redoubtdb/redoubt/internal/server/roster"
 	"github.com/redoubtdb/redoubt/internal/server/takeover"
+	"github.com/redoubtdb/redoubt/s3segments"
 )
 
 // checkFounding decides whether the machine id, which has never run, may found an etcd. resume means that the latest
@@ -97,6 +98,9 @@ func (s *setup) found(ctx context.Context) error {
 // findOrigin looks into mirrors only for a rebuild. A standby's installation is founded next to them.
 func (s *setup) findOrigin(ctx context.Context, bucket founding.Bucket) (founding.Origin, error) {
 	own, err := bucket.Latest(ctx)
+	if s3segments.IsNoBucket(err) {
+		return founding.Origin{}, refuseMissingBucket(s.state.Shared.Store, s.request.Rebuild)
+	}
 	if err != nil {
 		return founding.Origin{}, fmt.Errorf("cannot read %s: %w", s.state.Shared.Store, err)
 	}
@@ -104,6 +108,14 @@ func (s *setup) findOrigin(ctx context.Context, bucket founding.Bucket) (foundin
 		return founding.Origin{}, nil
 	}
 	return bucket.Origin(ctx)
+}
+
+func refuseMissingBucket(store string, rebuild bool) error {
+	advice := "Create the bucket, and run this command again. If it should exist, check --store and --store-endpoint"
+	if rebuild { // a new bucket would have nothing to rebuild from
+		advice = "Check --store and --store-endpoint. If the bucket is lost, name that of a mirror"
+	}
+	return roster.Refusef("the bucket of %s does not exist.\n%s", store, advice)
 }
 
 // FoundEtcd creates the etcd of a generation that this machine has claimed, and returns the state to save.

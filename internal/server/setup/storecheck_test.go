@@ -115,3 +115,26 @@ func TestInitRefusesALifecycleRuleThatDeletesTheLog(t *testing.T) {
 		})
 	}
 }
+
+func TestInitSaysThatTheBucketDoesNotExist(t *testing.T) {
+	for rebuild, advice := range map[bool]string{false: "Create the bucket", true: "that of a mirror"} {
+		bubble.Test(t, func(t *testing.T) {
+			network := fabric.New(1)
+			defer network.Close()
+			cfg := new(mems3.Server).Config(network.Host("server"), "")
+			cfg.Transport = badobjects.Func(func(r *http.Request) (*http.Response, error) {
+				return badobjects.Refuse(r, http.StatusNotFound, "NoSuchBucket"), nil
+			})
+			bucket, err := founding.Open(t.Context(), cfg)
+			must(t, err)
+			defer bucket.Close()
+
+			s := setup{request: Request{Rebuild: rebuild}}
+			s.state.Shared.Store = "s3://bucket/prod"
+			_, err = s.findOrigin(t.Context(), bucket)
+			if !roster.IsRefusal(err) || !strings.Contains(err.Error(), "s3://bucket/prod does not exist") || !strings.Contains(err.Error(), advice) {
+				t.Errorf("got %v, want a refusal with %q", err, advice)
+			}
+		})
+	}
+}
