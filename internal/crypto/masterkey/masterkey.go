@@ -136,19 +136,35 @@ func (k *Keys) Wrap(ctx context.Context, secret []byte, bound map[string]string)
 	return Wrapped{Key: k.ID(), Blob: blob}, err
 }
 
-// Unwrap returns the secret. Errors: ErrMissing, ErrRefused.
+// Unwrap returns the secret. Errors: a *MissingError, ErrRefused.
 func (k *Keys) Unwrap(ctx context.Context, w Wrapped, bound map[string]string) ([]byte, error) {
 	if k == nil {
-		return nil, fmt.Errorf("%w: %q is required, specify it with --encryption-key", ErrMissing, w.Key)
+		return nil, &MissingError{Key: w.Key}
 	}
 	if replicas := k.Only(w.Key); replicas != nil {
 		return replicas.unwrapWithAny(ctx, w.Blob, bound)
 	}
-	if why := k.Unread(); why != "" {
-		return nil, fmt.Errorf("%w: %q is required, and may be in a former key's file that cannot be read: %s", ErrMissing, w.Key, why)
-	}
-	return nil, fmt.Errorf("%w: %q is required, but --encryption-key has %s; append the required key after a comma", ErrMissing, w.Key, strings.Join(k.IDs(), ", "))
+	return nil, &MissingError{Key: w.Key, Given: k.IDs(), Unread: k.Unread()}
 }
+
+// MissingError is the ErrMissing of Unwrap. Its text assumes that the keys come from --encryption-key.
+type MissingError struct {
+	Key    string   // the ID of the required key
+	Given  []string // the IDs of the keys that were tried
+	Unread string   // see Keys.Unread
+}
+
+func (e *MissingError) Error() string {
+	switch {
+	case e.Unread != "":
+		return fmt.Sprintf("%v: %q is required, and may be in a former key's file that cannot be read: %s", ErrMissing, e.Key, e.Unread)
+	case len(e.Given) == 0:
+		return fmt.Sprintf("%v: %q is required, specify it with --encryption-key", ErrMissing, e.Key)
+	}
+	return fmt.Sprintf("%v: %q is required, but --encryption-key has %s; append the required key after a comma", ErrMissing, e.Key, strings.Join(e.Given, ", "))
+}
+
+func (e *MissingError) Unwrap() error { return ErrMissing }
 
 // unwrapWithAny tries the keys in order. It reports a refusal only if all refuse, because an outage may end.
 func (k *Keys) unwrapWithAny(ctx context.Context, blob []byte, bound map[string]string) (_ []byte, failed error) {

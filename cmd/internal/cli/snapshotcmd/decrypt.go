@@ -17,15 +17,16 @@ import (
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/usage"
 	"github.com/redoubtdb/redoubt/internal/base/printable"
 	"github.com/redoubtdb/redoubt/internal/crypto/keyring"
+	"github.com/redoubtdb/redoubt/internal/crypto/masterkey"
 	"github.com/redoubtdb/redoubt/internal/storage/storeurl"
 )
 
 func newSnapshotDecrypt() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "decrypt FILE", Short: "Decrypt an encrypted snapshot into an RDB file",
-		Long: `Decrypts a snapshot file that was created with --encrypt-snapshots, and writes a plain
-RDB file. The command needs the master key that the shard used at the time, but no
-access to the cluster. "redoubt snapshot import" reads encrypted files directly.
+		Long: `Decrypts an encrypted snapshot file, and writes a plain RDB file. The command needs
+the master key that the shard used at the time, but no access to the cluster.
+"redoubt snapshot import" reads encrypted files directly.
 
 FILE may be - for standard input. On a machine of "redoubt server", the key defaults to
 the installation's. With --out -, check the exit code: damage ends the output early.
@@ -45,23 +46,47 @@ the installation's. With --out -, check the exit code: damage ends the output ea
 		if storeurl.ServiceOf(args[0]) != "" {
 			return usage.Errorf(cmd, "FILE must be local: download the object first")
 		}
-		if !cmd.Flags().Changed("encryption-key") {
-			if _, err := connect.UseServer(cmd, &flags.Sources{From: map[string]flags.Source{}}); err != nil {
-				return err
-			}
-		}
-		master, err := o.Open(cmd)
+		master, err := openDecryptionKeys(cmd, &o)
 		if err != nil {
 			return err
 		}
 		p := output.NewProgress(cmd.ErrOrStderr(), "decrypting")
 		defer p.Done()
-		if err := decryptFile(cmd, keyring.New(master, nil, ""), args[0], *out, p); err != nil {
-			return fmt.Errorf("decrypt %s: %w", args[0], err)
+		err = decryptFile(cmd, keyring.New(master, nil, ""), args[0], *out, p)
+		if err == nil {
+			return nil
 		}
-		return nil
+		if !cmd.Flags().Changed("encryption-key") {
+			err = explainInstallationKey(err)
+		}
+		return fmt.Errorf("decrypt %s: %w", args[0], err)
 	}
 	return cmd
+}
+
+// openDecryptionKeys loads the keys of the flag, or else those of this machine's server. It returns nil without either.
+func openDecryptionKeys(cmd *cobra.Command, o *connect.Encryption) (*masterkey.Keys, error) {
+	if cmd.Flags().Changed("encryption-key") {
+		return o.Open(cmd)
+	}
+	if _, err := connect.UseServer(cmd, &flags.Sources{From: map[string]flags.Source{}}); err != nil {
+		return nil, err
+	}
+	keys, err := masterkey.OpenWithFormer(o.Specs)
+	if err != nil {
+		return nil, fmt.Errorf("cannot read the master key of this machine's installation: %w. To use a copy of it, add --encryption-key file:PATH", err)
+	}
+	return keys, nil
+}
+
+// explainInstallationKey rewords an error that would blame a flag for the keys of this machine's server.
+func explainInstallationKey(err error) error {
+	missing, ok := errors.AsType[*masterkey.MissingError](err)
+	if !ok || len(missing.Given) == 0 || missing.Unread != "" {
+		return err
+	}
+	return fmt.Errorf("%w: the file needs the master key %q, but this machine's installation has %s. "+
+		"Specify the required key with --encryption-key file:PATH or awskms:ARN", masterkey.ErrMissing, missing.Key, strings.Join(missing.Given, ", "))
 }
 
 // decryptFile leaves a whole file or none.
