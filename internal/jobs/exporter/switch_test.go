@@ -107,7 +107,7 @@ func TestInterruptedSwitches(t *testing.T) {
 	contains(t, s.switchWith(patience, "COMMIT", func(net.Conn) { server.do("CLIENT KILL TYPE normal") }, server), "stay stopped")
 	s.says(1, "export --switch --to "+startTarget(t, testenv.RedisDebian).addr, "may have promoted "+server.addr)
 	s.says(1, "import --cancel", "no import")
-	s.says(1, "import --replace --from "+startTarget(t, testenv.RedisDebian).addr, "EXPORTING")
+	s.says(1, "import --replace --from "+startTarget(t, testenv.RedisDebian).addr, "EXPORTING", "--resume-writes")
 	contains(t, s.primary().do("READONLY; GET k"), "v")
 	s.primary().refuses("SET k v", "EXPORTING")
 	contains(t, s.switchWith(patience, "COMMIT", func(net.Conn) { s.failOver() }, server), "<nil>")

@@ -206,6 +206,8 @@ func (a *attempt) checkTarget(ctx context.Context) (v *survey, err error) {
 		if v.sharded() { // the status of a single shard may be a replica's
 			err = ErrNoImport
 		}
+	case v.exporting():
+		err = sink.ErrExporting
 	case v.sharded() && v.keys() > 0 && !a.Replace: // an empty shard would reject writes for a moment
 		err = ErrNotEmpty
 	default:

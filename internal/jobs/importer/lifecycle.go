@@ -82,6 +82,11 @@ func (v *survey) keys() (n int64) {
 	return n
 }
 
+// exporting reports whether an export has stopped the writes of a shard.
+func (v *survey) exporting() bool {
+	return slices.ContainsFunc(v.states, func(s shardState) bool { return s.info.Int("writes_stopped_by_export") == 1 })
+}
+
 // openedCopy reports whether the survey has completed the opening of a copy.
 func (v *survey) openedCopy() bool {
 	return slices.ContainsFunc(v.reopened, func(s shardState) bool { return len(s.positions) > 0 })

@@ -40,7 +40,9 @@ var (
 	ErrNoImport   = errors.New("no import is in progress in the cluster: it was switched or ended, or never started")
 	ErrTakenOver  = errors.New("another importer has taken over this import")
 	ErrResharding = errors.New("the cluster is being resharded: wait for the resharding to end, or cancel it, and then import")
-	errLost       = errors.New("the cluster's import position has changed unexpectedly")
+	// ErrExporting says that no import can begin while an export has stopped writes.
+	ErrExporting = errors.New("an export has stopped the cluster's writes (EXPORTING): to import into it, first run `redoubt export --cluster NAME --resume-writes`")
+	errLost      = errors.New("the cluster's import position has changed unexpectedly")
 )
 
 // Sink is one importer's way into a shard. It has one Session at a time.
@@ -158,6 +160,8 @@ func explain(err error) error {
 		return ErrNoImport
 	case "RESHARDING":
 		return ErrResharding
+	case "EXPORTING":
+		return ErrExporting
 	case "OOM":
 		return fmt.Errorf("%w; raise the cluster's maxmemory and run the import again", err)
 	case "READONLY":
@@ -171,7 +175,8 @@ func explain(err error) error {
 
 // Final tells whether an error of this package stays, however often one tries.
 func Final(err error) bool {
-	return wire.Refused(err) || errors.Is(err, ErrNotEmpty) || errors.Is(err, ErrNoImport) || errors.Is(err, ErrTakenOver) || errors.Is(err, ErrResharding)
+	return wire.Refused(err) || errors.Is(err, ErrNotEmpty) || errors.Is(err, ErrNoImport) || errors.Is(err, ErrTakenOver) || errors.Is(err, ErrResharding) ||
+		errors.Is(err, ErrExporting)
 }
 
 // Wipe drops all data and positions. It comes before Run.
