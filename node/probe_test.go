@@ -83,6 +83,7 @@ func TestProbeAgreesWithARealWrite(t *testing.T) {
 	p := startProbed(t, nil)
 	c := talk(t, p.node)
 	awaitText(t, c, "EXPORT RESUME", ":0")
+	application := talk(t, p.node) // a refused write would fence c as the importer
 	big := strings.Repeat("x", 40_000)
 	for _, step := range []struct {
 		commands string
@@ -107,7 +108,7 @@ func TestProbeAgreesWithARealWrite(t *testing.T) {
 		}
 		a := p.await(step.want)
 		if step.reply != "" {
-			if got := c.Get("SET k v"); !strings.HasPrefix(got, step.reply) || a.Detail != "" && got != "-"+a.Detail {
+			if got := application.Get("SET k v"); !strings.HasPrefix(got, step.reply) || a.Detail != "" && got != "-"+a.Detail {
 				t.Errorf("a write got %s, and the probe %+v", got, a)
 			}
 		}
@@ -124,6 +125,21 @@ func TestProbeAgreesWithARealWrite(t *testing.T) {
 			return nil
 		})
 	}
+}
+
+func TestProbeSeesAnImportWithoutItsImporter(t *testing.T) {
+	t.Parallel()
+	p := startProbed(t, nil)
+	importer := talk(t, p.node)
+	awaitText(t, importer, "EXPORT RESUME", ":0")
+	importer.Get("IMPORT BEGIN")
+	p.await(insight.Importing)
+
+	importer.Conn.Close()
+	p.await(insight.ImportStalled)
+
+	talk(t, p.node).Get("IMPORT RESUME")
+	p.await(insight.Importing)
 }
 
 func TestProbeSeesABusyScript(t *testing.T) {

@@ -175,6 +175,8 @@ func (s subject) checkRefusals(c Cluster, primary Node, witnesses []witness) {
 	}
 	switch o, answered := writes.Outcome, primary.Answer.Vitals != nil; {
 	case o == insight.MaxClients, o == insight.WritesStopped:
+	case o == insight.ImportStalled:
+		s.checkStalledImport(writes)
 	case s.leftByOutage(writes):
 		s.awaitProbes()
 	case o == insight.OutOfMemory && answered: // see checkPrimary
@@ -191,6 +193,15 @@ func (s subject) checkRefusals(c Cluster, primary Node, witnesses []witness) {
 		s.explainSilence(primary)
 		s.advise(condition.WritesRefused, critical, fmt.Sprintf("%s, the primary of %s, accepts no writes: %s", primary.ID, s.part, writes.Detail), advice)
 	}
+}
+
+// checkStalledImport reports an import whose importer is gone. Nothing opens the shard until an operator acts.
+func (s subject) checkStalledImport(writes insight.Verdict) {
+	if writes.For < condition.ImportGrace {
+		return
+	}
+	s.advise(condition.WritesStopped, critical, "writes to "+s.part+" are stopped by an unfinished import, and no importer is connected",
+		"To continue, repeat the `redoubt import` command that began it. To delete the copied data and accept writes, run `redoubt import --cluster {cluster} --cancel`.")
 }
 
 // withShard completes the advice to fail over, which a sharded cluster refuses without a shard.

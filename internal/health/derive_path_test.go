@@ -78,6 +78,10 @@ func pathCases() []deriveCase {
 		{"standby of an export", "warning WritesStopped shop", func(f *fixture) { f.refusing(insight.Standby).cluster.Nodes[0].WriteStop.Target = "x" }},
 		{"probed standby", "", func(f *fixture) { f.refusing(insight.Standby) }},
 		{"probed import", "", func(f *fixture) { f.refusing(insight.Importing) }},
+		{"importer reconnects", "", func(f *fixture) { f.refusing(insight.ImportStalled) }},
+		{"abandoned import", "critical WritesStopped shop", func(f *fixture) {
+			f.refusing(insight.ImportStalled).primary.Vitals.Writes.For = condition.ImportGrace
+		}},
 		{"probed without a primary", "critical NoPrimary shop", func(f *fixture) { f.probing("abc", insight.NoPrimary, down).shard.Leader = nil }},
 
 		{"port taken", "warning EndpointDown bshop", func(f *fixture) { f.probing("b", down, fine) }},

@@ -552,3 +552,29 @@ func TestOneShardBackEmpty(t *testing.T) {
 		t.Errorf("the copy would be dropped: %v", err)
 	}
 }
+
+func TestImportNamesTheCommandThatEndsAnExportsStop(t *testing.T) {
+	t.Parallel()
+	to, from := newSite(t).cluster(t), startSource(t, testenv.RedisDebian)
+	eventually(t, "the stop", func() bool {
+		_, err := to.try([]string{"EXPORT", "STOP", "id", "600000"})
+		return err == nil
+	})
+	_, err := Run(t.Context(), config(to, from))
+	if !Permanent(err) || !strings.Contains(err.Error(), "--resume-writes") {
+		t.Errorf("got %v", err)
+	}
+}
+
+func TestFinishedScanReconnectsWhileItWaitsForTheSwitch(t *testing.T) {
+	t.Parallel()
+	to, from := newSite(t).cluster(t), startSource(t, testenv.RedisDebian)
+	from.do("SET k v")
+	c := config(to, from)
+	c.Scan = true
+	begin(t, c).reach(PhaseCopied)
+
+	to.do("CLIENT KILL TYPE normal")
+	before := to.do("IMPORT STATUS")
+	eventually(t, "the importer to send again", func() bool { return to.do("IMPORT STATUS") != before })
+}

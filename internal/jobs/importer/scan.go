@@ -25,6 +25,8 @@ import (
 const (
 	scanCount = 500
 	pingEvery = 500 * time.Millisecond
+	// repeatEvery is how often a finished copy repeats its position, which is as often as a source pings its replicas.
+	repeatEvery = 10 * time.Second
 	// Keys are fetched in groups of about fetchBytes; one that is larger goes piecewise. unknownBytes
 	// is taken for a key whose size the source does not tell.
 	fetchBytes   = 16 << 20
@@ -59,12 +61,10 @@ func (a *attempt) scan(ctx context.Context) (Result, error) {
 	if !asked {
 		a.Logger.Info(p.changes())
 		a.meter.setPhase(PhaseCopied)
-		select {
-		case <-a.Switch:
-			return Result{}, errAgain
-		case <-ctx.Done():
-			return Result{}, context.Cause(ctx)
+		if err := p.awaitSwitch(ctx); err != nil {
+			return Result{}, err
 		}
+		return Result{}, errAgain
 	}
 	if p.changed > 0 {
 		return Result{}, fmt.Errorf("%w: a client is still writing to the source: %s", ErrSwitch, p.changes())
@@ -77,6 +77,25 @@ func (a *attempt) scan(ctx context.Context) (Result, error) {
 		names = append(names, s.String())
 	}
 	return Result{Switched: true, Keys: p.keys, Compared: int(p.keys), Waited: time.Since(began), Notes: []string{retired{}.describe(names)}}, nil
+}
+
+// awaitSwitch repeats the pass's position until the switch is asked for. A session notices a failover only when it
+// sends, and a primary without an importer reports the import as stalled.
+func (p *pass) awaitSwitch(ctx context.Context) error {
+	tick := time.NewTicker(repeatEvery)
+	defer tick.Stop()
+	for {
+		select {
+		case <-p.a.Switch:
+			return nil
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		case <-tick.C:
+		}
+		if err := p.commit(ctx, p.a.sources[0], true); err != nil {
+			return err
+		}
+	}
 }
 
 // pass makes the cluster like the sources, key by key.

@@ -102,11 +102,12 @@ var nodeRows = []Row{
 		Code: WritesStopped,
 		Area: AreaNodes,
 		Levels: []Level{
-			{Severity: Critical, When: "An export has stopped the cluster's writes, to switch to another server."},
-			{Severity: Warning, When: "A standby has that stop from its source. Follow the steps in the primary region."},
+			{Severity: Critical, When: "An export has stopped the cluster's writes, to switch to another server. Or an unfinished import has had no importer for " + Span(ImportGrace) + "."},
+			{Severity: Warning, When: "A standby has an export's stop from its source. Follow the steps in the primary region."},
 		},
-		Impact: "Writes to this cluster wait or fail. After a switch, reads fail too, except on the reader port or after `READONLY`, where they lack the target's newer writes.",
+		Impact: "Writes to this cluster wait or fail. After an export's switch, reads fail too, except on the reader port or after `READONLY`, where they lack the target's newer writes.",
 		Steps: []string{
+			"If the message names an import, [continue or end it](migrating.md#if-the-import-is-interrupted), and skip the other steps.",
 			"Run `redoubt export --cluster {cluster} --status`, and read the `WRITES` column.",
 			"If writes are stopped until a time, they resume by themselves unless the switch succeeds. `redoubt export --cluster {cluster} --cancel` resumes them at once.",
 			"If the switch has succeeded, point your applications at the target, and delete the cluster when you no longer need it. " +

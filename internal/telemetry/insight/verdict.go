@@ -20,6 +20,7 @@ const (
 	OutOfMemory   Outcome = "out_of_memory"
 	LogFull       Outcome = "log_full"
 	WritesStopped Outcome = "writes_stopped" // by an export
+	ImportStalled Outcome = "import_stalled" // an import is unfinished, and no importer is connected
 	Paused        Outcome = "paused"
 	BusyScript    Outcome = "busy_script"
 	Busy          Outcome = "busy" // a slow command has the engine

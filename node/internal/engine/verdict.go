@@ -40,6 +40,8 @@ func dryRunWrite(e *Engine, now int64) (insight.Outcome, error) {
 		return insight.Standby, ErrStandby
 	case e.ks.Import().IsExport():
 		return insight.WritesStopped, bulk.WriteRefusal(e.ks)
+	case e.ks.Import() != nil && !hasImporter(e):
+		return insight.ImportStalled, bulk.WriteRefusal(e.ks)
 	case e.ks.Import() != nil:
 		return insight.Importing, bulk.WriteRefusal(e.ks)
 	case e.beyondMemory() && !couldMakeRoom(e, now):
@@ -56,6 +58,16 @@ func dryRunWrite(e *Engine, now int64) (insight.Outcome, error) {
 		return insight.Paused, errPaused
 	}
 	return insight.Accepted, nil
+}
+
+// hasImporter reports whether the client that may write during an import is still connected.
+func hasImporter(e *Engine) bool {
+	for s := range e.clients {
+		if e.importer.IsWriter(bulkClient{s}) {
+			return true
+		}
+	}
+	return false
 }
 
 // couldMakeRoom reports whether makeRoom would find a key to delete. If those keys are too few, the next write or the

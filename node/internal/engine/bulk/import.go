@@ -46,6 +46,9 @@ func (im *Importer) Fence(c Client) {
 	}
 }
 
+// IsWriter reports whether a client has the right to write.
+func (im *Importer) IsWriter(c Client) bool { return im.writer == c }
+
 // EndTerm fences the client of a primary that steps down.
 func (im *Importer) EndTerm() { im.writer = nil }
 
