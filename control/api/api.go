@@ -132,7 +132,7 @@ func New(c Config) *API {
 		a.log = slog.New(slog.DiscardHandler)
 	}
 	a.live = live.New(c.Etcd, c.Objects, a.log, c.Reserved...)
-	a.imports = imports.Requests{Etcd: c.Etcd, Store: c.Store, Keys: c.Keys}
+	a.imports = imports.Requests{Etcd: c.Etcd, Store: c.Store, Keys: c.Keys, Importing: a.live.Importing}
 	a.regions = &regions.Service{Etcd: c.Etcd, Store: c.Store, Own: c.Objects, Others: c.Access.MirrorStores, Logger: a.log}
 	if c.Restores != nil {
 		a.restores = &restores.Service{Etcd: c.Etcd, Store: c.Store, Objects: c.Restores, Dial: a.live.DialShard, Logger: a.log}

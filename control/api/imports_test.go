@@ -1,12 +1,16 @@
 package api_test
 
 import (
+	"context"
+	"errors"
 	"strings"
 	"testing"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/redoubtdb/redoubt/control/internal/apitest"
+	"github.com/redoubtdb/redoubt/control/internal/imports"
+	"github.com/redoubtdb/redoubt/control/store"
 	"github.com/redoubtdb/redoubt/control/wire"
 )
 
@@ -46,5 +50,39 @@ func TestImportRequests(t *testing.T) {
 	}
 	if got := admin.do(409, "POST clusters/bank/start-import "+body); !strings.Contains(got, "upgrade veteran") {
 		t.Errorf("beside an old control plane: %s", got)
+	}
+}
+
+func TestImportThatIsOverShowsADirectOne(t *testing.T) {
+	admin, _ := twoTeams(t)
+	requests := imports.Requests{Store: admin.a.Store, Importing: func(context.Context, string) (wire.DirectImport, error) {
+		return wire.DirectImportStalled, nil
+	}}
+	_, err := requests.Get(t.Context(), "shop")
+	if !errors.Is(err, store.ErrNotFound) || !strings.Contains(err.Error(), "has no importer") {
+		t.Errorf("without a record: %v", err)
+	}
+
+	for _, c := range []struct {
+		phase wire.ImportPhase
+		begun bool
+		want  wire.DirectImport
+	}{
+		{wire.ImportSwitched, true, wire.DirectImportStalled},
+		{wire.ImportCanceled, false, wire.DirectImportStalled},
+		{wire.ImportFailed, false, wire.DirectImportStalled},
+		{wire.ImportFailed, true, ""},
+		{wire.ImportConnecting, true, ""},
+	} {
+		_, err := admin.a.Store.ChangeImport(t.Context(), nil, "shop", func(i *store.Import) (*wire.Event, error) {
+			i.Phase, i.Begun = c.phase, c.begun
+			return nil, nil
+		})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got, err := requests.Get(t.Context(), "shop"); err != nil || got.Direct != c.want {
+			t.Errorf("%+v: got %+v, %v", c, got, err)
+		}
 	}
 }

@@ -1592,6 +1592,7 @@ components:
         paused_until: {$ref: "#/components/schemas/Time"}
         started: {$ref: "#/components/schemas/Time"}
         updated: {$ref: "#/components/schemas/Time"}
+        direct_import: {type: string, enum: [running, stalled], description: "Set by GET if this import is over, and the cluster rejects writes for a later one that the control plane does not run"}
     Failover:
       type: object
       properties:

@@ -81,6 +81,32 @@ type Import struct {
 	PausedUntil time.Time `json:"paused_until,omitzero"`
 	Started     time.Time `json:"started"`
 	Updated     time.Time `json:"updated"`
+	// Direct is set if this import is over, and the cluster has a later one that the control plane does not run.
+	Direct DirectImport `json:"direct_import,omitempty"`
+}
+
+// DirectImport is the state of an import that `redoubt import` runs by itself. The empty value means that no primary
+// reports one.
+type DirectImport string
+
+// The states of a direct import. In both, the cluster rejects writes.
+const (
+	DirectImportRunning DirectImport = "running"
+	DirectImportStalled DirectImport = "stalled" // no importer is connected
+)
+
+// Describe says what the state means, and what to do. It is empty for the empty state.
+func (d DirectImport) Describe(cluster string) (what, next string) {
+	cancel := "run `redoubt import --cluster " + cluster + " --cancel` on a server, or with --etcd, to delete the copied data"
+	switch d {
+	case "":
+		return "", ""
+	case DirectImportStalled:
+		return "an import that was started without --background is unfinished and has no importer, so the cluster rejects writes",
+			"repeat the command that began it, or " + cancel
+	}
+	return "an import that was started without --background is running, so the cluster rejects writes",
+		"see the output of that command; repeat it with --switch to finish, or " + cancel
 }
 
 // Ready reports whether a switch can be asked for.

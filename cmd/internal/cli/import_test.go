@@ -2,6 +2,7 @@ package cli
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"path/filepath"
 	"strings"
@@ -104,4 +105,31 @@ func TestDevImport(t *testing.T) {
 	if _, stderr, code := cli(t, "dev", "--dir", dir, "--port", "0", "--s3-port", "0", "--api-port", "0", "--import", file); code != exit.Failed || !strings.Contains(stderr, "has data: start without --import") {
 		t.Errorf("over data: exit code %d, %s", code, stderr)
 	}
+}
+
+func TestImportStatusShowsAnAbandonedImport(t *testing.T) {
+	testenv.Extended(t)
+	t.Parallel()
+	l := startLaptop(t)
+	l.cli("cluster", "create", "shop", "--node-memory", "64MiB", "--acl-name", "open-access", "--tls-enabled=false", "--wait")
+	l.cli("import", "--cluster", "shop", "--background", "--from", "redis://"+testenv.StartRedis(t).Addr)
+	l.cli("cluster", "import", "cancel", "shop")
+	awaitStatus := func(want string) {
+		t.Helper()
+		testenv.Eventually(t, testenv.Patience, want, func(context.Context) error {
+			if got := l.cli("import", "--cluster", "shop", "--status"); !strings.Contains(got, want) {
+				return errors.New(got)
+			}
+			return nil
+		})
+	}
+	awaitStatus("canceled")
+
+	importer := client(t, l.primary("shop").Options().Addr)
+	if err := importer.Do(t.Context(), "IMPORT", "BEGIN").Err(); err != nil {
+		t.Fatal(err)
+	}
+	awaitStatus("is running")
+	importer.Close()
+	awaitStatus("has no importer")
 }

@@ -30,6 +30,8 @@ type Requests struct {
 	Etcd  *clientv3.Client
 	Store *store.Store
 	Keys  *keywrap.Keys // nil: secrets are stored as they are
+	// Importing asks the primaries of a cluster whether they have an import.
+	Importing func(ctx context.Context, cluster string) (wire.DirectImport, error)
 }
 
 // Start begins an import, or goes on with one of the same sources with another login.
@@ -51,9 +53,38 @@ func (r Requests) Start(ctx context.Context, by, cluster string, in wire.NewImpo
 	}))
 }
 
-// Get reads a cluster's import.
+// Get reads a cluster's import. A direct import leaves no record, so it is looked for unless the record accounts for
+// a cluster that rejects writes.
 func (r Requests) Get(ctx context.Context, cluster string) (*wire.Import, error) {
-	return r.change(ctx, cluster, nil, func(*store.Import) error { return nil })
+	i, err := r.Store.ChangeImport(ctx, nil, cluster, func(*store.Import) (*wire.Event, error) { return nil, nil })
+	if err != nil {
+		return nil, err
+	}
+	if holdsCluster(i) {
+		return &i.Import, nil
+	}
+
+	// The record is served also while a shard's etcd is unavailable, which the health check reports.
+	i.Direct, _ = r.Importing(ctx, cluster)
+	if i.Phase != "" {
+		return &i.Import, nil
+	}
+	if what, next := i.Direct.Describe(cluster); what != "" {
+		return nil, fmt.Errorf("%w in the control plane, but %s: %s", errNone(cluster), what, next)
+	}
+	return nil, errNone(cluster)
+}
+
+// holdsCluster reports whether the control plane's import keeps the cluster from accepting writes, or is about to.
+func holdsCluster(i *store.Import) bool {
+	if i.Phase == wire.ImportFailed {
+		return i.Begun
+	}
+	return i.Phase != "" && !i.Phase.Ended()
+}
+
+func errNone(cluster string) error {
+	return fmt.Errorf("import of cluster %s: %w", cluster, store.ErrNotFound)
 }
 
 // Switch asks for the sources to be paused and the cluster to be opened.
@@ -74,7 +105,7 @@ func (r Requests) Cancel(ctx context.Context, by, cluster string) (*wire.Import,
 func (r Requests) change(ctx context.Context, cluster string, e *wire.Event, change func(*store.Import) error) (*wire.Import, error) {
 	return shown(r.Store.ChangeImport(ctx, nil, cluster, func(i *store.Import) (*wire.Event, error) {
 		if i.Phase == "" {
-			return nil, fmt.Errorf("import of cluster %s: %w", cluster, store.ErrNotFound)
+			return nil, errNone(cluster)
 		}
 		return e, change(i)
 	}))

@@ -83,6 +83,9 @@ func (c Call) Import() (*wire.Import, error) {
 
 // SwitchImport performs the cutover.
 func (c Call) SwitchImport(in wire.SwitchImport) (*wire.Import, error) {
+	if err := c.refuseDirectImport(); err != nil {
+		return nil, err
+	}
 	if _, err := c.client.Clusters.SwitchImport(c.cmd.Context(), c.cluster, in); err != nil {
 		return nil, err
 	}
@@ -91,10 +94,27 @@ func (c Call) SwitchImport(in wire.SwitchImport) (*wire.Import, error) {
 
 // CancelImport deletes the copy and opens the cluster.
 func (c Call) CancelImport() (*wire.Import, error) {
+	if err := c.refuseDirectImport(); err != nil {
+		return nil, err
+	}
 	if _, err := c.client.Clusters.CancelImport(c.cmd.Context(), c.cluster); err != nil {
 		return nil, err
 	}
 	return c.AwaitImport(wire.ImportCanceled)
+}
+
+// refuseDirectImport keeps a request from succeeding on the record of an earlier import, while the cluster rejects
+// writes for a later one. The control plane still acts on a failed import, so its cancellation does open the cluster.
+func (c Call) refuseDirectImport() error {
+	i, err := c.Import()
+	if err != nil {
+		return err
+	}
+	if i.Direct == "" || i.Phase == wire.ImportFailed {
+		return nil
+	}
+	what, next := i.Direct.Describe(c.cluster)
+	return fmt.Errorf("nothing was changed: %s; %s", what, next)
 }
 
 // AwaitImport waits for a phase.
@@ -113,6 +133,9 @@ type ImportCommands struct{ Show, Switch, SwitchStopped string }
 func (c Call) PrintImport(i *wire.Import, run ImportCommands) error {
 	if *c.login.JSON {
 		return output.JSON(c.cmd.OutOrStdout(), i)
+	}
+	if what, next := i.Direct.Describe(i.Cluster); what != "" {
+		return output.Details(c.cmd.OutOrStdout(), [][2]string{{"cluster", i.Cluster}, {"import", what}, {"next", next}})
 	}
 	rows := [][2]string{{"cluster", i.Cluster}, {"sources", strings.Join(i.Sources, " ")}, {"import", i.String()}, {"last switch", i.SwitchError}}
 	for _, note := range i.Notes {

@@ -1,0 +1,42 @@
+package managed
+
+import (
+	"fmt"
+	"net/http"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/clitest"
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/controlapi"
+	"github.com/redoubtdb/redoubt/control/wire"
+)
+
+func TestEarlierImportDoesNotPassForADirectOne(t *testing.T) {
+	for _, phase := range []wire.ImportPhase{wire.ImportSwitched, wire.ImportCanceled} {
+		client := clientOf(t, func(w http.ResponseWriter, _ *http.Request) {
+			fmt.Fprintf(w, `{"cluster":"shop","sources":["redis://earlier.invalid"],"phase":%q,"direct_import":"stalled"}`, phase)
+		})
+		var out strings.Builder
+		cmd := &cobra.Command{}
+		cmd.SetContext(t.Context())
+		cmd.SetOut(&out)
+		c := Call{cmd, client, &controlapi.Options{JSON: new(false)}, &controlapi.Waiter{Timeout: time.Minute}, "shop"}
+
+		i, err := c.Import()
+		if err != nil {
+			t.Fatal(err)
+		}
+		if err := c.PrintImport(i, ImportCommands{}); err != nil || strings.Contains(out.String(), "earlier") {
+			t.Errorf("%v, %s", err, &out)
+		}
+		clitest.WantContains(t, "the status", out.String(), "has no importer", "redoubt import --cluster shop --cancel")
+
+		_, err = c.CancelImport()
+		clitest.WantContains(t, "a cancellation", fmt.Sprint(err), "nothing was changed")
+		_, err = c.SwitchImport(wire.SwitchImport{Force: true})
+		clitest.WantContains(t, "a forced switch", fmt.Sprint(err), "nothing was changed")
+	}
+}
