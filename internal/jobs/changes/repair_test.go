@@ -4,9 +4,12 @@ import (
 	"context"
 	"errors"
 	"io"
+	"slices"
+	"strings"
 	"testing"
 	"time"
 
+	"github.com/redoubtdb/redoubt/internal/history/clusterlog"
 	"github.com/redoubtdb/redoubt/internal/storage/bucketkeys"
 	"github.com/redoubtdb/redoubt/internal/storage/level"
 	"github.com/redoubtdb/redoubt/internal/test/logtest"
@@ -20,12 +23,17 @@ import (
 // repair replaces the data after an entry by the one key k, and returns the snapshot's name.
 func repair(t *testing.T, w *logtest.Log, s *Source, at wal.Position, value string) (name string) {
 	t.Helper()
+	return repairShard(t, s, snapshot.Source{Slots: "0-16383", Head: w.Head}, w.Now, at, value)
+}
+
+func repairShard(t *testing.T, s *Source, shard snapshot.Source, logTime time.Time, at wal.Position, value string) (name string) {
+	t.Helper()
 	ks := keyspace.New(keyspace.Config{})
 	defer ks.Close()
 	ks.DB(0).SetString([]byte("k"), []byte(value))
-	r := snapshot.Repair{Repo: s.cluster.Snapshots, Source: snapshot.Source{Slots: "0-16383", Head: w.Head}}
+	r := snapshot.Repair{Repo: s.cluster.Snapshots, Source: shard}
 	name, err := r.PublishMemory(t.Context(), func(_ context.Context, to io.Writer) (snapshot.Shard, error) {
-		return snapshot.WriteMemory(to, ks, at, level.First, w.Now, time.Now(), func() bool { return true })
+		return snapshot.WriteMemory(to, ks, at, level.First, logTime, time.Now(), func() bool { return true })
 	})
 	must(t, err)
 	return name
@@ -100,6 +108,46 @@ func TestIdleStreamLearnsOfARepair(t *testing.T) {
 
 	repair(t, w, s, at, "7")
 	wantRepaired(t, stream.Run(ctx, func(Batch) error { return nil }), at.Seq)
+}
+
+func TestStreamOfShardsEndsAtARepair(t *testing.T) {
+	t.Parallel()
+	logs := logtest.NewSharded(t, 2)
+	repaired, other := logs[0], logs[1] // the owners of k and of foo
+	s := NewSource(clusterlog.Open(repaired.Etcd, repaired.Store, repaired.Keys, logtest.Cluster, nil), 0)
+	positionAfter := func(from, want string) string {
+		t.Helper()
+		got, err := read(t, s, from, Options{})
+		if err != nil || brief(got) != want {
+			t.Fatalf("%s, %v", brief(got), err)
+		}
+		return got[0].Position.String()
+	}
+	other.Write("0 SET foo 1")
+	early := positionAfter("oldest", "0 SET foo 1")
+	at := repaired.Write("0 SET k 1")
+	atRepair := positionAfter(early, "0 SET k 1")
+	repairShard(t, s, snapshot.Source{Slots: "0-8191", Head: repaired.Head}, repaired.Now, at, "7")
+	repaired.Write("0 INCR k")
+	other.Write("0 INCR foo")
+
+	t.Log("a stream from before the repair ends there, and its error says where to continue without a loss")
+	for from, want := range map[string][]string{atRepair: {"0 INCR foo", "0 INCR k"}, early: {"0 INCR foo", "0 INCR k", "0 SET k 1"}} {
+		before, err := read(t, s, from, Options{})
+		resume := wantRepaired(t, err, at.Seq).Resume
+		after, err := read(t, s, resume.String(), Options{})
+		must(t, err)
+
+		// The order between shards is open, so the other's change may come on either side.
+		all := strings.Split(brief(slices.Concat(before, after)), " | ")
+		slices.Sort(all)
+		if !slices.Equal(all, want) || strings.Contains(brief(before), "INCR k") || strings.Contains(brief(after), "SET k") {
+			t.Errorf("from %s: %q before the repair, and %q after it", from, brief(before), brief(after))
+		}
+	}
+
+	t.Log("a stream that begins after the repair continues")
+	expect(t, s, "now", Options{}, "")
 }
 
 func TestRepairMarksOfShards(t *testing.T) {

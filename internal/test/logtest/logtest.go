@@ -37,7 +37,7 @@ var Table = sync.OnceValue(func() *command.Table {
 	return command.NewTable(command.Data(), command.LibraryEffects(), command.ImportEffects())
 })
 
-// Log is shard 0, written from the test's goroutine.
+// Log is one shard, written from the test's goroutine.
 type Log struct {
 	Etcd     *clientv3.Client
 	Head     *etcdfence.Shard
@@ -53,6 +53,7 @@ type Log struct {
 
 	t         testing.TB
 	dir       string
+	shard     int
 	term      *etcdfence.Term
 	encrypter *wal.Encrypter
 }
@@ -87,6 +88,27 @@ func Must(t testing.TB, err error) {
 
 // New starts the servers. The log is empty.
 func New(t testing.TB) *Log {
+	l := startServers(t)
+	l.lead(0)
+	return l
+}
+
+// NewSharded is New for a cluster whose slots are split evenly. All its logs use the Link of the first.
+func NewSharded(t testing.TB, shards int) []*Log {
+	first := startServers(t)
+	_, err := etcdfence.OpenCluster(first.Etcd, Cluster, etcdfence.Options{}).CreateTopology(t.Context(), shards)
+	Must(t, err)
+	first.lead(0)
+	logs := []*Log{first}
+	for shard := 1; shard < shards; shard++ {
+		l := &Log{t: t, dir: first.dir, Now: first.Now, Level: first.Level, Etcd: first.Etcd, Store: first.Store, Keys: first.Keys}
+		l.lead(shard)
+		logs = append(logs, l)
+	}
+	return logs
+}
+
+func startServers(t testing.TB) *Log {
 	l := &Log{t: t, dir: t.TempDir(), Now: time.Date(2020, 1, 1, 0, 0, 0, 0, time.UTC), Level: level.Encryption}
 	l.Etcd = stores.StartEtcd(t, 1, stores.EtcdOptions{}).Client(t)
 	srv, err := objectserver.Start(t.Context(), objectserver.Config{Dir: l.dir, Addr: "127.0.0.1:0", Bucket: "bucket", AccessKey: "access", SecretKey: "secret"})
@@ -99,19 +121,26 @@ func New(t testing.TB) *Log {
 		URL: "s3://bucket", Cluster: Cluster, Endpoint: srv.URL(), Region: "us-east-1", PathStyle: true, AccessKey: "access", SecretKey: "secret", Transport: &l.Link,
 	})
 	Must(t, err)
-	l.Segments, l.Keys = s3segments.NewShard(l.Store, 0), keyring.New(keytest.Open(t, keytest.File(t)), l.Store, Cluster)
-	l.Head = etcdfence.Open(l.Etcd, Cluster, 0, etcdfence.Options{Spill: l.Segments, LeaseTTL: 10 * time.Minute})
-	Must(t, l.Head.Initialize(t.Context(), etcdfence.Sealed{}))
-	l.term, err = l.Head.Campaign(t.Context(), etcdfence.Candidate{NodeID: "test", Address: "127.0.0.1:1"}, wal.Position{})
-	Must(t, err)
-	t.Cleanup(func() { _ = l.term.Close() }) // etcd ends next
+	l.Keys = keyring.New(keytest.Open(t, keytest.File(t)), l.Store, Cluster)
 	return l
+}
+
+// lead initializes a shard, and begins its first term.
+func (l *Log) lead(shard int) {
+	t := l.t
+	l.shard, l.Segments = shard, s3segments.NewShard(l.Store, shard)
+	l.Head = etcdfence.Open(l.Etcd, Cluster, shard, etcdfence.Options{Spill: l.Segments, LeaseTTL: 10 * time.Minute})
+	Must(t, l.Head.Initialize(t.Context(), etcdfence.Sealed{}))
+	term, err := l.Head.Campaign(t.Context(), etcdfence.Candidate{NodeID: "test", Address: "127.0.0.1:1"}, wal.Position{})
+	Must(t, err)
+	l.term = term
+	t.Cleanup(func() { _ = l.term.Close() }) // etcd ends next
 }
 
 // Encrypt has the entries from now on encrypted.
 func (l *Log) Encrypt() {
-	Must(l.t, l.Keys.Shard(0).Advance(l.t.Context(), 0))
-	l.encrypter = l.Keys.Shard(0).Encrypter(1, l.term.Epoch())
+	Must(l.t, l.Keys.Shard(l.shard).Advance(l.t.Context(), 0))
+	l.encrypter = l.Keys.Shard(l.shard).Encrypter(1, l.term.Epoch())
 }
 
 // Write appends an entry. A unit is effects with "; " between them, each a database and arguments: "0 SET k v; 1 DEL k".
@@ -159,7 +188,7 @@ func (l *Log) Seal() string {
 	l.t.Helper()
 	sealer := s3segments.NewSealer(s3segments.SealerConfig{
 		Shard: l.Segments, Head: head{l.Head, l.term}, Epoch: l.term.Epoch(), Sealed: l.term.Sealed().Position(), Size: 1 << 40, Age: time.Hour,
-		NewFilter: func() s3segments.FilterBuilder { return keyfilter.NewBuilder(Table(), l.Keys.Shard(0)) },
+		NewFilter: func() s3segments.FilterBuilder { return keyfilter.NewBuilder(Table(), l.Keys.Shard(l.shard)) },
 	})
 	var running sync.WaitGroup
 	defer running.Wait()
