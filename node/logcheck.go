@@ -10,6 +10,7 @@ import (
 
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/cadence"
+	"github.com/redoubtdb/redoubt/internal/crypto/keyring"
 	"github.com/redoubtdb/redoubt/s3segments"
 	"github.com/redoubtdb/redoubt/snapshot"
 )
@@ -76,6 +77,7 @@ func (p *leadership) requestLogCheck() {
 type logCheckEnv struct {
 	store      *s3segments.Store
 	shard      *etcdfence.Shard
+	keys       *keyring.Ring
 	log        *slog.Logger
 	saves      bool // a loss is made up for from a node's memory
 	due        func(last time.Time) bool
@@ -98,7 +100,7 @@ type logChecker struct {
 // what was known.
 func (n *Node) checkLog(ctx context.Context, p *leadership) {
 	env := logCheckEnv{
-		store: n.store, shard: n.shard, log: n.log, saves: n.cfg.Snapshots.ScrubRate > 0,
+		store: n.store, shard: n.shard, keys: n.encryption.ring, log: n.log, saves: n.cfg.Snapshots.ScrubRate > 0,
 		due: n.checkDue, stillLeads: n.stillLeads, note: n.noteLog,
 	}
 	c := logChecker{logCheckEnv: env, p: p, checker: openChecker(n), saver: memorySaver{shard: n.shard, log: n.log}}
@@ -115,6 +117,7 @@ func (n *Node) checkLog(ctx context.Context, p *leadership) {
 		case <-tick.C:
 			c.readGap(ctx)
 			if c.urgent(ctx) {
+				c.complete = time.Time{}
 				c.look(ctx)
 			}
 		case <-ctx.Done():
@@ -163,7 +166,7 @@ func (c *logChecker) urgent(ctx context.Context) bool {
 }
 
 func (c *logChecker) look(ctx context.Context) {
-	p := c.p
+	p, routine := c.p, !c.complete.IsZero()
 	c.complete = time.Time{}
 	loss, err := c.checker.Look(ctx, p.sealedSeq())
 	if err == nil && loss != nil {
@@ -171,6 +174,17 @@ func (c *logChecker) look(ctx context.Context) {
 	}
 	if err != nil {
 		c.log.Debug("cannot check the log in object storage", "err", err)
+		return
+	}
+
+	// Whatever has taken the log may have taken the data key, which must be back before a snapshot ends the loss.
+	// manageKeys is too slow for that. A routine look that finds nothing saves the request.
+	hasKey := true
+	if !p.standby && (loss != nil || !routine) {
+		hasKey = restoreDataKey(ctx, c.keys, c.log)
+	}
+	if before := p.check.found.Load(); loss == nil && !hasKey && before != nil && before.loss != nil {
+		c.note(p, before.loss)
 		return
 	}
 

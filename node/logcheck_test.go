@@ -8,16 +8,18 @@ import (
 
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/history/scrub"
+	"github.com/redoubtdb/redoubt/internal/storage/bucketkeys"
 	"github.com/redoubtdb/redoubt/internal/telemetry/insight"
+	"github.com/redoubtdb/redoubt/internal/test/keytest"
 	"github.com/redoubtdb/redoubt/internal/test/sim/fabric"
 	"github.com/redoubtdb/redoubt/internal/test/sim/mems3"
 	"github.com/redoubtdb/redoubt/s3segments"
 )
 
 // sealedShard returns a primary whose only write is sealed, and whose next periodic check of the log is minutes away.
-func (s simulated) sealedShard(scrubRate int64) (n *Node, stop func()) {
+func (s simulated) sealedShard(scrubRate int64, masterKeys ...string) (n *Node, stop func()) {
 	cfg := s.config("n1")
-	cfg.Snapshots.ScrubRate = scrubRate
+	cfg.Snapshots.ScrubRate, cfg.EncryptionKeys = scrubRate, masterKeys
 	n, stop = beginNode(s.t, cfg)
 	waitRole(s.t, n, RolePrimary)
 	s.ask(n, "SET counter 41")
@@ -165,6 +167,47 @@ func TestEmptiedBucketIsRefilledFromMemory(t *testing.T) {
 		time.Sleep(logCheckMax + 2*logCheckMin)
 		if n.leading.Load().measure().Gap {
 			t.Error("the gap is still reported")
+		}
+	})
+}
+
+func TestDataKeyIsBackBeforeTheMemoryIsSaved(t *testing.T) {
+	master := keytest.File(t)
+	simulate(t, func(t *testing.T, s simulated) {
+		n, _ := s.sealedShard(scrub.DefaultRate, master)
+		s.deleteObjects("shards/")
+		awaitTrue(t, "the request for a snapshot", func() bool {
+			n.reportStatus(insight.Question{CheckLog: true})
+			record, err := n.shard.Repair(t.Context())
+			return err == nil && record.Request.Action == etcdfence.PublishSnapshot
+		})
+		if _, err := n.store.Get(t.Context(), bucketkeys.DataKey(0, 1)); err != nil {
+			t.Errorf("the data key: %v", err)
+		}
+	})
+}
+
+func TestLossLastsUntilTheDataKeyIsBack(t *testing.T) {
+	master, key := keytest.File(t), bucketkeys.DataKey(0, 1)
+	simulate(t, func(t *testing.T, s simulated) {
+		n, _ := s.sealedShard(scrub.DefaultRate, master)
+		s.deleteObjects("shards/")
+		// The primary never overwrites an object, so this keeps it from storing the key.
+		if err := n.store.Put(t.Context(), key, []byte("in the way"), s3segments.PutOptions{}); err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(ownerCheckEvery + 2*logCheckMax)
+		if loss, err := openChecker(n).Look(t.Context(), n.leading.Load().sealedSeq()); loss != nil || err != nil {
+			t.Fatalf("the memory was not saved: %v, %v", loss, err)
+		}
+		if vitalsOf(n).MissingEntries == 0 {
+			t.Error("the loss has ended without the data key")
+		}
+
+		s.deleteObjects(key)
+		time.Sleep(logCheckMax + logCheckMin)
+		if _, err := n.store.Get(t.Context(), key); err != nil || vitalsOf(n).MissingEntries > 0 {
+			t.Errorf("%+v, the data key: %v", vitalsOf(n), err)
 		}
 	})
 }

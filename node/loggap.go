@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
+	"github.com/redoubtdb/redoubt/internal/crypto/keyring"
 	"github.com/redoubtdb/redoubt/internal/history/scrub"
 	"github.com/redoubtdb/redoubt/snapshot"
 )
@@ -29,7 +30,18 @@ func recordAnyGap(ctx context.Context, n *Node, p *leadership) error {
 	if loss == nil {
 		return nil
 	}
+	restoreDataKey(ctx, n.encryption.ring, n.log)
 	return recordGap(ctx, n.shard, p, loss)
+}
+
+// restoreDataKey stores the data key again if object storage has lost it, and reports whether it is there. A failure
+// must not keep a node from saving its memory, which may be the last copy of the data.
+func restoreDataKey(ctx context.Context, keys *keyring.Ring, log *slog.Logger) bool {
+	err := keys.Keep(ctx)
+	if err != nil && ctx.Err() == nil {
+		log.Warn("cannot make sure that object storage has the data key", "err", err)
+	}
+	return err == nil
 }
 
 // memorySaver asks for a snapshot from a node's memory while the log is incomplete. It belongs to one goroutine.

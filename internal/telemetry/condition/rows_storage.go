@@ -65,7 +65,8 @@ var storageRows = []Row{
 			"**Do not restart nodes.**",
 			"Stop whatever is deleting objects, such as a lifecycle rule on the bucket.",
 			"Wait for the snapshot that a node saves from its memory. If the condition ends, continue with [LogGap](#loggap). " +
-				"No node does that in a standby, or if the nodes' data differs. A node that has tried logs `the repair failed` with the reason.",
+				"No node does that in a standby, or if the nodes' data differs. A node that has tried logs `the repair failed` with the reason. " +
+				"The condition also stays while the primary logs `cannot make sure that object storage has the data key`.",
 			"Otherwise run `redoubt status --cluster {cluster}`, which lists the missing entries and names a suitable node.",
 			"On that node's machine, run `redoubt snapshot create --cluster {cluster} --from-node NODE` to [save its memory](disaster-recovery.md#save-a-nodes-memory). " +
 				"If no node is running, restore the objects from bucket versions or from a copy instead.",
