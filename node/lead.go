@@ -148,7 +148,7 @@ func (n *Node) openEpoch(ctx context.Context, term *etcdfence.Term) error {
 func (n *Node) newLeadership(term *etcdfence.Term, end context.CancelCauseFunc, first bool) *leadership {
 	e := n.engine
 	at := e.Position() // only this goroutine applies entries
-	p := &leadership{term: term, end: end, first: first, away: n.store.Outage, level: e.Level, refuse: n.cfg.RefuseWrites, sealer: n.newSealer(term, at)}
+	p := &leadership{term: term, end: end, first: first, away: n.store.Outage, level: e.Level, refuse: n.cfg.RefuseWrites, sealer: n.newSealer(term, at), check: newLogCheck()}
 	p.headAtMost.Store(term.HeadBytes())
 	n.chooseKey(p)
 	cfg := wal.AppenderConfig{

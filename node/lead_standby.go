@@ -18,7 +18,7 @@ func (n *Node) leadStandby(ctx context.Context, term *etcdfence.Term) error {
 	defer thawAtEnd(ctx, n.engine, n.repair.Irreplaceable)()
 	n.elected.Store(true)
 	lctx, cancel := context.WithCancelCause(ctx)
-	p := &leadership{term: term, end: cancel, standby: true, progress: appliedLog{n.engine.AppliedSeq}}
+	p := &leadership{term: term, end: cancel, standby: true, progress: appliedLog{n.engine.AppliedSeq}, check: newLogCheck()}
 	n.insights.TermBegan(term.Epoch())
 	readOnly := &engine.Standby{AppliedSeq: n.engine.AppliedSeq, Epoch: term.Epoch(), EpochBase: term.Sealed().EpochBase, Lease: term, End: p.Abort}
 	p.begin(n, func() { n.engine.Lead(readOnly) })

@@ -30,15 +30,18 @@ func logCheckEvery(segmentAge time.Duration) time.Duration {
 // logCheck is what the primary of a term knows of the sealed log in object storage.
 type logCheck struct {
 	found     atomic.Pointer[logState]
-	requested atomic.Bool // the next look is not to wait for its turn
-	gap       atomic.Bool // etcd has an unacknowledged etcdfence.Gap
+	requested chan struct{} // has a value if the next look is not to wait for its turn
+	gap       atomic.Bool   // etcd has an unacknowledged etcdfence.Gap
 }
+
+func newLogCheck() logCheck { return logCheck{requested: make(chan struct{}, 1)} }
 
 // logState is how the last look went.
 type logState struct {
 	loss    *snapshot.Loss // nil: all is there
 	since   time.Time      // of the first look that found a loss
-	checked time.Time
+	began   time.Time      // it may have missed a later loss
+	checked time.Time      // when it ended
 }
 
 // uncheckedOutage returns an outage that has ended since the last look. The bucket may have come back without its objects.
@@ -66,10 +69,14 @@ func storeTrouble(store *s3segments.Store, p *leadership) (why string, lasted ti
 	return "", 0
 }
 
-// requestLogCheck has a primary look at its log within logCheckMin. On a replica, p is nil.
+// requestLogCheck has a primary look at its log now. On a replica, p is nil.
 func (p *leadership) requestLogCheck() {
-	if p != nil {
-		p.check.requested.Store(true)
+	if p == nil {
+		return
+	}
+	select {
+	case p.check.requested <- struct{}{}:
+	default: // a look is pending already
 	}
 }
 
@@ -82,7 +89,7 @@ type logCheckEnv struct {
 	saves      bool // a loss is made up for from a node's memory
 	due        func(last time.Time) bool
 	stillLeads func(context.Context, *leadership) error
-	note       func(*leadership, *snapshot.Loss)
+	note       func(p *leadership, loss *snapshot.Loss, began time.Time)
 }
 
 // logChecker is the state of checkLog.
@@ -117,9 +124,10 @@ func (n *Node) checkLog(ctx context.Context, p *leadership) {
 		case <-tick.C:
 			c.readGap(ctx)
 			if c.urgent(ctx) {
-				c.complete = time.Time{}
-				c.look(ctx)
+				c.lookInDoubt(ctx)
 			}
+		case <-p.check.requested:
+			c.lookInDoubt(ctx)
 		case <-ctx.Done():
 			return
 		}
@@ -158,15 +166,20 @@ func (c *logChecker) readGap(ctx context.Context) {
 
 // urgent reports whether something has happened that may change the result of a look.
 func (c *logChecker) urgent(ctx context.Context) bool {
-	requested := c.p.check.requested.Swap(false)
 	saved := c.saver.finished(ctx)
 	_, unchecked := c.p.check.uncheckedOutage(c.store)
 	_, away := c.store.Outage()
-	return requested || saved || (unchecked && !away)
+	return saved || (unchecked && !away)
+}
+
+// lookInDoubt is a look out of turn, which does not rely on the last one.
+func (c *logChecker) lookInDoubt(ctx context.Context) {
+	c.complete = time.Time{}
+	c.look(ctx)
 }
 
 func (c *logChecker) look(ctx context.Context) {
-	p, routine := c.p, !c.complete.IsZero()
+	p, began, routine := c.p, time.Now(), !c.complete.IsZero()
 	c.complete = time.Time{}
 	loss, err := c.checker.Look(ctx, p.sealedSeq())
 	if err == nil && loss != nil {
@@ -184,11 +197,11 @@ func (c *logChecker) look(ctx context.Context) {
 		hasKey = restoreDataKey(ctx, c.keys, c.log)
 	}
 	if before := p.check.found.Load(); loss == nil && !hasKey && before != nil && before.loss != nil {
-		c.note(p, before.loss)
+		c.note(p, before.loss, began)
 		return
 	}
 
-	c.note(p, loss)
+	c.note(p, loss, began)
 	if loss == nil {
 		c.complete = time.Now()
 		c.saver.reset()
@@ -219,9 +232,9 @@ func (n *Node) stillLeads(ctx context.Context, p *leadership) error {
 }
 
 // noteLog keeps what a look found, and logs where that begins and ends.
-func (n *Node) noteLog(p *leadership, loss *snapshot.Loss) {
+func (n *Node) noteLog(p *leadership, loss *snapshot.Loss, began time.Time) {
 	before := p.check.found.Load()
-	now := &logState{loss: loss, checked: time.Now()}
+	now := &logState{loss: loss, began: began, checked: time.Now()}
 	lost := before != nil && before.loss != nil
 	switch {
 	case loss != nil && lost:
@@ -248,16 +261,16 @@ func (n *Node) saveCommand(loss *snapshot.Loss) string {
 	return "redoubt snapshot create --from-node " + from
 }
 
-// missingEntries returns how many sealed entries a node that starts would miss, and when that was checked.
+// missingEntries returns how many sealed entries a node that starts would miss, and when the check of that began.
 func (p *leadership) missingEntries() (entries uint64, checked time.Time) {
 	s := p.check.found.Load()
 	switch {
 	case s == nil:
 		return 0, time.Time{}
 	case s.loss == nil:
-		return 0, s.checked
+		return 0, s.began
 	}
-	return s.loss.Entries(), s.checked
+	return s.loss.Entries(), s.began
 }
 
 // infoSealedLog tells in INFO what a primary knows of the log in object storage.

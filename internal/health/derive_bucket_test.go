@@ -37,6 +37,10 @@ var _ = register([]deriveCase{
 	{"only a server saw the outage, log unchecked", "critical BucketUnreachable a", func(f *fixture) { f.afterServersOutage().primary.Vitals.SinceLogCheck = time.Hour }},
 	{"only a server saw the outage, log checked", "", func(f *fixture) { f.afterServersOutage().primary.Vitals.SinceLogCheck = time.Second }},
 	{"old check without an outage", "", func(f *fixture) { f.primary.Vitals.SinceLogCheck = time.Hour }},
+	{"requested check is late", "unknown ReportMissing shop", func(f *fixture) { f.cluster.LateLogChecks = []string{"primary"} }},
+	{"requested check is late after a loss", "critical LogIncomplete shop", func(f *fixture) {
+		f.cluster.LateLogChecks, f.primary.Vitals.MissingEntries = []string{"primary"}, 1
+	}},
 	{"only status has seen the loss", "critical LogIncomplete shop", func(f *fixture) {
 		f.AddBucketFindings(&admin.Status{Cluster: "shop", Shards: []admin.ShardStatus{{Missing: &admin.Loss{}}}})
 	}},

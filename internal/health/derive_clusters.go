@@ -101,6 +101,7 @@ func (s subject) checkShard(c Cluster, shard admin.ShardStatus) {
 	}
 	if primary != nil && primary.Answer.Vitals != nil {
 		s.checkPrimary(primary.Answer.Report, shard)
+		s.checkLogRefreshed(c, *primary)
 	}
 	for _, n := range nodes {
 		s.in(n.ID).checkNode(c, n)

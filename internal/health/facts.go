@@ -174,6 +174,7 @@ type Cluster struct {
 	// These are set only by commands.
 	Selection     clusterlog.Selection // the shards that were asked for
 	NeedsRecovery []string             // how etcd disagrees with the bucket
+	LateLogChecks []string             // the primaries that RefreshLogChecks has waited for in vain
 	Examination   *Examination
 	Hold          level.Hold
 }

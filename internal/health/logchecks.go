@@ -3,12 +3,14 @@ package health
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"sync"
 	"time"
 
 	"github.com/redoubtdb/redoubt/control/wire"
 	"github.com/redoubtdb/redoubt/etcdfence"
+	"github.com/redoubtdb/redoubt/internal/base/backoff"
 	"github.com/redoubtdb/redoubt/internal/jobs/admin"
 	"github.com/redoubtdb/redoubt/internal/telemetry/condition"
 	"github.com/redoubtdb/redoubt/internal/telemetry/insight"
@@ -19,8 +21,13 @@ import (
 // BucketUnreachable stays until each primary has checked its log since the condition began. A primary that has seen
 // the outage does that by itself. That of an idle shard can miss a short outage, so the health check asks it to.
 
-// requestWithin bounds RequestLogChecks. The next health check asks again.
-const requestWithin = 2 * time.Second
+const (
+	// requestWithin bounds RequestLogChecks. The next health check asks again.
+	requestWithin = 2 * time.Second
+	// refreshWithin bounds RefreshLogChecks, which asks for the results every refreshPoll.
+	refreshWithin = 3 * time.Second
+	refreshPoll   = 50 * time.Millisecond
+)
 
 // clusters returns the managed and the unmanaged clusters.
 func (f *Facts) clusters() []*Cluster {
@@ -52,7 +59,6 @@ func (f *Facts) RequestLogChecks(ctx context.Context, observers map[string]*obse
 	ctx, cancel := context.WithTimeout(ctx, requestWithin)
 	defer cancel()
 	now := f.Now.Add(f.Installation.correction())
-	question := func(etcdfence.NodeInfo) insight.Question { return insight.Question{CheckLog: true} }
 
 	var asking sync.WaitGroup
 	for _, c := range f.clusters() {
@@ -61,16 +67,76 @@ func (f *Facts) RequestLogChecks(ctx context.Context, observers map[string]*obse
 		if o == nil || !slices.ContainsFunc(f.Previous, waits) {
 			continue
 		}
-		// Replicas ignore the question. They are asked too, because an observer disconnects from all other nodes.
-		var nodes []etcdfence.NodeInfo
-		for _, n := range c.Nodes {
-			if n.Answer.Err == nil {
-				nodes = append(nodes, n.NodeInfo)
-			}
-		}
-		asking.Go(func() { o.Ask(ctx, nodes, question) })
+		asking.Go(func() { c.askAgain(ctx, o, insight.Question{CheckLog: true}) })
 	}
 	asking.Wait()
+}
+
+// askAgain asks the nodes that have answered before, and returns their answers by ID. That includes replicas,
+// which check no log, because an observer disconnects from all other nodes.
+func (c *Cluster) askAgain(ctx context.Context, o *observer.Observer, q insight.Question) map[string]observer.Answer {
+	var nodes []etcdfence.NodeInfo
+	for _, n := range c.Nodes {
+		if n.Answer.Err == nil {
+			nodes = append(nodes, n.NodeInfo)
+		}
+	}
+	answers := map[string]observer.Answer{}
+	for i, a := range o.Ask(ctx, nodes, func(etcdfence.NodeInfo) insight.Question { return q }) {
+		answers[nodes[i].ID] = a
+	}
+	return answers
+}
+
+// RefreshLogChecks has all primaries check their logs now, and replaces the results of their periodic checks. It costs
+// requests to the bucket, so it is for a command and not for a monitor. It follows Gather, and takes the observers
+// of that by cluster.
+func (f *Facts) RefreshLogChecks(ctx context.Context, observers map[string]*observer.Observer) {
+	ctx, cancel := context.WithTimeout(ctx, refreshWithin)
+	defer cancel()
+	var asking sync.WaitGroup
+	for _, c := range f.clusters() {
+		if o := observers[c.Spec.Name]; o != nil {
+			asking.Go(func() { c.refreshLogChecks(ctx, o) })
+		}
+	}
+	asking.Wait()
+}
+
+func (c *Cluster) refreshLogChecks(ctx context.Context, o *observer.Observer) {
+	// Replicas and older nodes have no SinceLogCheck, and ignore the request.
+	waiting := map[string]*insight.Vitals{}
+	for _, n := range c.Nodes {
+		if v := n.Answer.Vitals; v != nil && n.Answer.Err == nil && v.SinceLogCheck > 0 {
+			waiting[n.ID] = v
+		}
+	}
+	if len(waiting) == 0 {
+		return
+	}
+
+	requested := time.Now()
+	c.askAgain(ctx, o, insight.Question{CheckLog: true})
+	for len(waiting) > 0 && backoff.Sleep(ctx, refreshPoll) == nil {
+		for id, a := range c.askAgain(ctx, o, insight.Question{Vitals: true}) {
+			v, fresh := waiting[id], a.Vitals
+			// A node without SinceLogCheck has stepped down in the meantime.
+			if v == nil || fresh == nil || fresh.SinceLogCheck == 0 || fresh.SinceLogCheck > time.Since(requested) {
+				continue
+			}
+			v.MissingEntries, v.SinceLogCheck = fresh.MissingEntries, fresh.SinceLogCheck
+			delete(waiting, id)
+		}
+	}
+	c.LateLogChecks = slices.Sorted(maps.Keys(waiting))
+}
+
+// checkLogRefreshed reports a primary whose log RefreshLogChecks could not vouch for, unless the cause is reported.
+func (s subject) checkLogRefreshed(c Cluster, primary Node) {
+	if slices.Contains(c.LateLogChecks, primary.ID) && !s.found(condition.LogIncomplete) && !s.reports(critical, condition.BucketUnreachable) {
+		s.advise(condition.ReportMissing, unknown, fmt.Sprintf("%s has not confirmed within %v that the bucket has the log of %s", primary.ID, refreshWithin, s.part),
+			"Run `redoubt status --cluster {cluster}`, which reads the bucket itself.")
+	}
 }
 
 // isServersOutage matches the BucketUnreachable of the subject's machine.

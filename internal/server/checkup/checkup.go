@@ -27,6 +27,8 @@ import (
 type Checkup struct {
 	Etcd  *clientv3.Client
 	Peers peer.Client
+	// FreshLogs has the primaries check their logs in the bucket now. Without it, their last periodic checks count.
+	FreshLogs bool
 
 	observers   map[string]*observer.Observer // by cluster; kept between checks
 	observerTTL time.Duration                 // of their registrations; 0: the default
@@ -48,7 +50,11 @@ func (c *Checkup) Facts(ctx context.Context, state home.State, only string) heal
 			delete(c.observers, name)
 			return used[name]
 		})
-		f.RequestLogChecks(ctx, used)
+		if c.FreshLogs {
+			f.RefreshLogChecks(ctx, used)
+		} else {
+			f.RequestLogChecks(ctx, used)
+		}
 	}
 	c.Release()
 	c.observers = used

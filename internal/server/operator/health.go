@@ -39,7 +39,15 @@ func (in *Installation) CheckConditions(ctx context.Context) error {
 
 // HealthFacts checks all machines now, and all clusters unless only names one.
 func (in *Installation) HealthFacts(ctx context.Context, only string) health.Facts {
-	c := checkup.Checkup{Etcd: in.etcd, Peers: in.peers}
+	return in.healthFacts(ctx, &checkup.Checkup{Etcd: in.etcd, Peers: in.peers}, only)
+}
+
+// FreshHealthFacts is HealthFacts of all clusters, whose primaries also check their logs in the bucket now.
+func (in *Installation) FreshHealthFacts(ctx context.Context) health.Facts {
+	return in.healthFacts(ctx, &checkup.Checkup{Etcd: in.etcd, Peers: in.peers, FreshLogs: true}, "")
+}
+
+func (in *Installation) healthFacts(ctx context.Context, c *checkup.Checkup, only string) health.Facts {
 	defer c.Release()
 	in.reload()
 	f := c.Facts(ctx, in.State, only)

@@ -41,7 +41,7 @@ type Question struct {
 	Indexes bool `json:"indexes,omitempty"`
 	// Vitals asks for Report.Vitals.
 	Vitals bool `json:"vitals,omitempty"`
-	// CheckLog has a primary check its log in object storage soon. Later Vitals have the result.
+	// CheckLog has a primary check its log in object storage now. Later Vitals have the result.
 	CheckLog bool `json:"check_log,omitempty"`
 }
 

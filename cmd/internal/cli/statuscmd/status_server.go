@@ -25,7 +25,7 @@ func serverHealth(ctx context.Context, status *admin.Status) (*wire.Health, erro
 	}
 	defer in.Close()
 	if status == nil {
-		return new(health.Derive(in.HealthFacts(ctx, ""))), ctx.Err()
+		return new(health.Derive(in.FreshHealthFacts(ctx))), ctx.Err()
 	}
 
 	facts := in.HealthFacts(ctx, status.Cluster)
