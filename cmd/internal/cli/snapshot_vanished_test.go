@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"net/http"
 	"net/http/httptest"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
@@ -123,7 +125,12 @@ func TestVerifyNoticesVanishedSnapshots(t *testing.T) {
 	release()
 	awaitStatus("LogGap", "LogIncomplete")
 	expect(exit.Usage, "verify --acknowledge-gap --only memory", own, "omit --only memory")
-	expect(exit.OK, "verify --acknowledge-gap", own, "Acknowledged the gap in the log of shard 2")
+	audit := filepath.Join(t.TempDir(), "audit")
+	expect(exit.OK, "verify --acknowledge-gap --audit-log "+audit, own, "Acknowledged the gap in the log of shard 2")
+	cli(t, "verify", "--only", "storage", "--audit-log", audit, "--config", c.config)
+	if log, err := os.ReadFile(audit); strings.Count(string(log), "\n") != 1 || !strings.Contains(string(log), "--acknowledge-gap=true") {
+		t.Errorf("the audit log should have only the acknowledgement: %s, %v", log, err)
+	}
 	awaitStatus("Health", "LogGap")
 }
 

@@ -83,7 +83,8 @@ var storageRows = []Row{
 			"If [LogIncomplete](#logincomplete) is reported too, follow that first.",
 			"Find and stop whatever has deleted or damaged objects, such as a lifecycle rule on the bucket. If you have bucket versions or a copy, restore the objects from there.",
 			"If the whole bucket was emptied, [restart the cluster](disaster-recovery.md#if-the-whole-bucket-was-emptied).",
-			"Run `redoubt verify --cluster {cluster} --acknowledge-gap`. It also takes the moments that cannot be restored out of the restore window.",
+			"Run `redoubt verify --cluster {cluster} --acknowledge-gap`. It also takes the moments that cannot be restored out of the restore window, " +
+				"and on a server records the event `LogGapAcknowledged`.",
 			"When you no longer need the snapshots from before the gap, [remove them](disaster-recovery.md#log-segments-are-missing), so that garbage collection can continue.",
 		},
 		Done: "`redoubt status` no longer shows `LogGap`.",

@@ -142,8 +142,10 @@ func TestDrillLogIncomplete(t *testing.T) {
 	for _, file := range r.objects("segments/*.seg") {
 		must(t, os.Remove(file))
 	}
-	r.a.says(0, "status --cluster shop", "no node could restart", "Health: critical") // whether or not the primary has noticed
-	r.app.write(r.a)                                                                  // an idle shard checks its log less often
+	// Both find the loss, whether or not the primary has noticed it.
+	r.a.says(0, "status --cluster shop", "no node could restart", "Health: critical")
+	r.a.says(0, "status", "no node could restart", "Health: critical")
+	r.app.write(r.a)
 
 	d := runbooks.Await(t, r.a.Command, condition.LogIncomplete)
 	_, node, _ := strings.Cut(d.Run("redoubt status --cluster"), "--from-node ")
@@ -156,6 +158,7 @@ func TestDrillLogIncomplete(t *testing.T) {
 	d = runbooks.Follow(t, r.a.Command, condition.LogGap, "shop", "")
 	contains(t, d.Run("redoubt verify"), "Acknowledged")
 	d.Finish()
+	r.a.says(0, "event ls", "LogGapAcknowledged")
 	r.survivesPowerFailure()
 }
 

@@ -16,9 +16,23 @@ import (
 	"github.com/redoubtdb/redoubt/internal/telemetry/audit"
 )
 
-// ChangesData reports whether a command modifies its target. With a direct connection, such a command writes its own
+// onlyWith annotates a command with the name of the flag without which it modifies nothing.
+const onlyWith = "audit-only-with"
+
+// ChangesDataWith declares that a command modifies its target only if a boolean flag is set. It precedes AddDirectFlags.
+func ChangesDataWith(cmd *cobra.Command, flag string) {
+	if cmd.Annotations == nil {
+		cmd.Annotations = map[string]string{}
+	}
+	cmd.Annotations[onlyWith] = flag
+}
+
+// ChangesData reports whether a command can modify its target. With a direct connection, such a command writes its own
 // audit events.
 func ChangesData(cmd *cobra.Command) bool {
+	if cmd.Annotations[onlyWith] != "" {
+		return true
+	}
 	return slices.Contains([]string{"failover", "recover", "repair", "reshard", "restore", "create", "import", "export", "rm", "delete", "remove", "gc", "add", "drain", "undrain", "switchover", "promote", "detach", "finalize"}, cmd.Name())
 }
 
@@ -32,6 +46,9 @@ func (o *Options) AddDirectFlags(cmd *cobra.Command, set *pflag.FlagSet) {
 
 // RunDirect runs work, and records its outcome in the audit log.
 func (o *Options) RunDirect(cmd *cobra.Command, conn *connect.Options, work func() error) error {
+	if flag := cmd.Annotations[onlyWith]; flag != "" && cmd.Flag(flag).Value.String() != "true" {
+		return work()
+	}
 	l, err := o.Open(cmd, conn, "cli", nil, nil)
 	if err != nil {
 		return err

@@ -14,11 +14,8 @@ import (
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/target"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/usage"
 	"github.com/redoubtdb/redoubt/control/reconcile"
-	"github.com/redoubtdb/redoubt/control/store"
 	"github.com/redoubtdb/redoubt/control/wire"
 )
-
-const eventTimeout = 3 * time.Second
 
 // New returns `redoubt failover`.
 func New() *cobra.Command {
@@ -83,8 +80,9 @@ replica takes over automatically when the primary's lease expires.
 		if err != nil {
 			return err
 		}
-		if s.OnServer && r.Changed {
-			recordFailover(cmd, s, reconcile.Handover{Shard: r.Shard, From: r.From.ID, To: r.To.ID, Why: "`redoubt failover` requested it"})
+		if r.Changed {
+			done := reconcile.Handover{Shard: r.Shard, From: r.From.ID, To: r.To.ID, Why: "`redoubt failover` requested it"}
+			s.RecordEvent(cmd, "Handover", done.String())
 		}
 		if *asJSON {
 			return output.JSON(cmd.OutOrStdout(), r)
@@ -98,16 +96,6 @@ replica takes over automatically when the primary's lease expires.
 		return err
 	})
 	return cmd
-}
-
-// recordFailover adds the event that the control plane would have, so that `event ls` and the webhook show it.
-func recordFailover(cmd *cobra.Command, s *target.Session, done reconcile.Handover) {
-	ctx, cancel := context.WithTimeout(cmd.Context(), eventTimeout)
-	defer cancel()
-	event := wire.Event{Resource: "clusters/" + s.Conn.Cluster, Type: wire.Normal, Reason: "Handover", Message: done.String()}
-	if err := store.Attach(s.Etcd, store.Options{}).Events.Add(ctx, event); err != nil {
-		fmt.Fprintln(cmd.ErrOrStderr(), "warning:", err)
-	}
 }
 
 func failOverManaged(cmd *cobra.Command, s *target.Session, in wire.Failover, timeout time.Duration) error {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/auditlog"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/target"
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/jobs/admin"
@@ -42,6 +43,8 @@ func acknowledgeGaps(cmd *cobra.Command, s *target.Session) (scrubbed []admin.Sc
 			continue
 		}
 		done = append(done, acknowledgedGap{shard.Shard, *shard.Gap})
+		s.RecordEvent(cmd, "LogGapAcknowledged", fmt.Sprintf("%s acknowledged the gap in the log of shard %d, between entries %d and %d",
+			auditlog.LocalActor(), shard.Shard, shard.Gap.First, shard.Gap.Last))
 	}
 	return scrubbed, done, failed
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/auditlog"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/exit"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/output"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/target"
@@ -39,6 +40,7 @@ mirror has done the same. Findings are recorded, and nodes and mirrors then repa
 
 After the bucket has lost part of a log, health warns with LogGap. --acknowledge-gap
 verifies only storage, and ends that warning for each shard that a node could load again.
+It records that in the audit log, and on a server as the event LogGapAcknowledged.
 
 ` + exit.Help,
 		Example: "  redoubt verify\n  redoubt verify --cluster shop --json\n  redoubt verify --cluster shop --acknowledge-gap",
@@ -46,6 +48,7 @@ verifies only storage, and ends that warning for each shard that a node could lo
 	asJSON := output.AddJSONFlag(cmd)
 	only := cmd.Flags().String("only", "", "verify only memory, or only storage")
 	acknowledge := cmd.Flags().Bool("acknowledge-gap", false, "verify only storage, and end the warning about lost log entries")
+	auditlog.ChangesDataWith(cmd, "acknowledge-gap")
 	t := target.AddFlags(cmd)
 	cmd.RunE = target.Run(t, func(cmd *cobra.Command, s *target.Session, _ []string) (err error) {
 		var r report
