@@ -33,8 +33,12 @@ func Capacity(hosts []Host, c *spec.Cluster) spec.Problems {
 	case able == 0:
 		return spec.Problems{{Path: "node_memory", Message: fmt.Sprintf("no host can hold a node of %v: the largest in %s has %v for nodes", c.NodeMemory, in, largest)}}
 	case able < nodes:
+		replicas := fmt.Sprint(nodes-1, " replicas")
+		if nodes == 2 {
+			replicas = "1 replica"
+		}
 		return spec.Problems{{Path: "num_replicas_per_shard", Message: fmt.Sprintf(
-			"a primary and %d replicas need %d hosts, one each: %d in %s can hold a node of %v; add hosts, or lower the replicas per shard to %d", nodes-1, nodes, able, in, c.NodeMemory, able-1)}}
+			"a primary and %s need %d hosts, one each: %d in %s can hold a node of %v; add hosts, or lower the replicas per shard to %d", replicas, nodes, able, in, c.NodeMemory, able-1)}}
 	case room < c.NumShards*nodes:
 		return spec.Problems{{Path: "num_shards", Message: fmt.Sprintf(
 			"%d shards need %d nodes of %v: the hosts in %s have memory and ports for %d", c.NumShards, c.NumShards*nodes, c.NodeMemory, in, room)}}

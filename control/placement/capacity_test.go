@@ -22,7 +22,7 @@ func TestCapacity(t *testing.T) {
 		{"one node for each host", largest, 2, nil, ""},
 		{"900 GiB", 900 << 30, 0, nil, "node_memory: no host can hold a node of 900GiB"},
 		{"five nodes on three hosts", 1 << 30, 4, nil, "num_replicas_per_shard: a primary and 4 replicas need 5 hosts, one each: 3 in any az"},
-		{"two in a zone with one", 1 << 30, 1, []string{"a"}, "num_replicas_per_shard: a primary and 1 replicas need 2 hosts, one each: 1 in az a"},
+		{"two in a zone with one", 1 << 30, 1, []string{"a"}, "num_replicas_per_shard: a primary and 1 replica need 2 hosts, one each: 1 in az a"},
 		{"a zone without any", 1 << 30, 0, []string{"x"}, "availability_zones: there is no host in az x"},
 	} {
 		got := Capacity(hosts, &spec.Cluster{NodeMemory: c.memory, NumReplicasPerShard: c.replicas, AvailabilityZones: c.azs}).Error()

@@ -3,6 +3,7 @@ package reconcile
 import (
 	"context"
 	"errors"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -107,5 +108,8 @@ func TestLostFinalSnapshotKeepsTheDataUntilItsFilesReturn(t *testing.T) {
 		b.pass("an outage, which is no loss", 400, func() bool { seconds++; return seconds == 400 && is(spec.Available)() })
 		b.change(func() { b.locate = ErrSnapshotLost })
 		b.pass("the periodic check", 301, is(spec.Failed))
+		if want := keySnapshots + "last Snapshot: snapshot last has failed: " + ErrSnapshotLost.Error(); !slices.Contains(b.events, want) {
+			t.Errorf("no event %q in %q", want, b.events)
+		}
 	})
 }

@@ -130,7 +130,7 @@ func (d *Driver) setSnapshotStatus(ctx context.Context, s Snapshot, next spec.Sn
 		return err
 	}
 	d.changed(keyCluster + s.Status.ClusterName)
-	e := Event{Warning: next.Status == spec.Failed, Reason: "Snapshot", Message: fmt.Sprintf("snapshot %s is %s %s", s.Name, next.Status, next.Reason)}
+	e := Event{Warning: next.Status == spec.Failed, Reason: "Snapshot", Message: describeSnapshot(s.Name, next)}
 	if next.Status == s.Status.Status {
 		if next.Status != spec.Creating || next.Reason == "" || next.Reason == s.Status.Reason {
 			return nil
@@ -138,4 +138,15 @@ func (d *Driver) setSnapshotStatus(ctx context.Context, s Snapshot, next spec.Sn
 		e.Warning, e.Message = true, fmt.Sprintf("an attempt at snapshot %s has failed, retrying: %s", s.Name, next.Reason)
 	}
 	return d.cfg.Store.AddEvent(ctx, keySnapshots+s.Name, e)
+}
+
+func describeSnapshot(name string, s spec.SnapshotStatus) string {
+	text := fmt.Sprintf("snapshot %s is %s", name, s.Status)
+	if s.Status == spec.Failed {
+		text = fmt.Sprintf("snapshot %s has failed", name)
+	}
+	if s.Reason != "" {
+		text += ": " + s.Reason
+	}
+	return text
 }

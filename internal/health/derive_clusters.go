@@ -89,7 +89,7 @@ func (s subject) checkShard(c Cluster, shard admin.ShardStatus) {
 	case primary == nil:
 		s.add(condition.ReportMissing, unknown, "the primary %s is not registered", shard.Leader.ID)
 	case replicas+c.expectedNodes(shard.Shard, serving, s.now()) < c.Spec.NumReplicasPerShard:
-		s.add(condition.ReplicaMissing, warning, "%s has %d of %d replicas", s.part, replicas, c.Spec.NumReplicasPerShard)
+		s.add(condition.ReplicaMissing, warning, "%s has %d of %s", s.part, replicas, countReplicas(c.Spec.NumReplicasPerShard))
 	case replicas == 0 && (c.Unmanaged || c.Examination != nil):
 		s.add(condition.ReplicaMissing, warning, "%s has no replica to fail over to", s.part)
 	}
@@ -224,4 +224,11 @@ func (s subject) checkNode(c Cluster, n Node) {
 	if v.StandbyError != "" {
 		s.add(condition.StandbyStalled, warning, "%s cannot follow its bucket: %s", n.ID, v.StandbyError)
 	}
+}
+
+func countReplicas(n int) string {
+	if n == 1 {
+		return "1 replica"
+	}
+	return fmt.Sprint(n, " replicas")
 }

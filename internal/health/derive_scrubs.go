@@ -49,6 +49,9 @@ func (l lastScrub) check(s subject) {
 			l.reportUnreadable(s, f)
 		case f.Critical && l.Mirror:
 			s.advise(condition.StorageDamaged, critical, text+"; a recovery from it would lose data", "Create a snapshot, which the mirror copies. Then run "+verify+".")
+		case f.Kind == damage.DataKey && f.Version == "": // the object is missing
+			s.advise(condition.StorageDamaged, critical, text+"; a recovery from the bucket would fail",
+				"Stop whatever is deleting objects. The primary stores the key again, from etcd. After two minutes, run "+verify+".")
 		case f.Kind == damage.DataKey:
 			s.advise(condition.StorageDamaged, critical, text+"; a recovery from the bucket would fail", dataKeyAdvice)
 		case f.Critical:

@@ -238,3 +238,21 @@ func TestKeyThatWaitsForOfflineNodesNeedsNoAction(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyADataKeyThatExistsIsToBeMoved(t *testing.T) {
+	for version, moved := range map[string]bool{"": false, "1": true} {
+		f := healthy()
+		f.cluster.Scrubs[0] = scrub.Status{Damage: []damage.Finding{{Kind: damage.DataKey, Critical: true, Version: version}}}
+		if c := Derive(f.Facts).Conditions[0]; strings.Contains(c.Advice, "Move") != moved {
+			t.Errorf("version %q: %s", version, c.Advice)
+		}
+	}
+}
+
+func TestOneReplicaIsSingular(t *testing.T) {
+	f := healthy()
+	f.cluster.Nodes = f.cluster.Nodes[:1]
+	if c := Derive(f.Facts).Conditions[0]; !strings.HasSuffix(c.Message, "has 0 of 1 replica") {
+		t.Error(c.Message)
+	}
+}

@@ -39,8 +39,8 @@ func (q writeQuorum) check(in wire.Info) error {
 	if good >= q.replicas {
 		return nil
 	}
-	return fmt.Errorf("it has %d of the %d replicas that %s requires, and the importer disconnects so that it is not counted: "+
-		"restore a replica, lower the setting, or switch", good, q.replicas, minReplicas)
+	return fmt.Errorf("it has too few replicas (%d, where %s requires %d), and the importer disconnects so that it is not counted: "+
+		"restore a replica, lower the setting, or switch", good, minReplicas, q.replicas)
 }
 
 // failoverIsStuck tells whether the source runs a FAILOVER that only the importer's presence allowed, and that

@@ -101,7 +101,7 @@ func writeQuorumExcludesImporter(t *testing.T, to *peer) {
 	}
 	r := begin(t, config(to, from)).reach(PhaseFollowing)
 	from.do("INCR n; WAIT 2 0; CONFIG SET min-replicas-to-write 2")
-	r.reports("1 of the 2 replicas")
+	r.reports("too few replicas (1, where min-replicas-to-write requires 2)")
 	refusesWrites()
 	from.do("CONFIG SET min-replicas-to-write 1")
 	from.await("INCR n", "2")
@@ -114,7 +114,7 @@ func writeQuorumExcludesImporter(t *testing.T, to *peer) {
 	r = begin(t, c).reach(PhaseFollowing)
 	from.do("INCR n; WAIT 2 0")
 	other.proc.Kill()
-	r.reports("0 of the 1 replicas")
+	r.reports("too few replicas (0, where min-replicas-to-write requires 1)")
 	refusesWrites()
 	from.do("PUBLISH news x") // which the switch has to catch up with
 	r.switched()

@@ -124,7 +124,7 @@ var storageRows = []Row{
 			"If you have a bucket version or another copy, restore the object from it.",
 			"Otherwise, if no node could restart, run `redoubt snapshot create --cluster {cluster} --from-node NODE` on a replica's machine to [save its memory](disaster-recovery.md#save-a-nodes-memory). " +
 				"For damage in the mirror, run `redoubt snapshot create NAME --cluster {cluster}`, which the mirror copies.",
-			"If the object is a damaged data key, move it out of the cluster's prefix. The primary stores the key again within two minutes.",
+			"If the object is a damaged data key, move it out of the cluster's prefix. The primary stores a missing key again within two minutes.",
 			"If only older restore points are affected, delete the damaged snapshot, or wait until it expires.",
 			"Run `redoubt verify --cluster {cluster} --only storage`.",
 		},
