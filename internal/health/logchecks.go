@@ -115,13 +115,15 @@ func (c *Cluster) refreshLogChecks(ctx context.Context, o *observer.Observer) {
 		return
 	}
 
-	requested := time.Now()
 	c.askAgain(ctx, o, insight.Question{CheckLog: true})
 	for len(waiting) > 0 && backoff.Sleep(ctx, refreshPoll) == nil {
 		for id, a := range c.askAgain(ctx, o, insight.Question{Vitals: true}) {
 			v, fresh := waiting[id], a.Vitals
-			// A node without SinceLogCheck has stepped down in the meantime.
-			if v == nil || fresh == nil || fresh.SinceLogCheck == 0 || fresh.SinceLogCheck > time.Since(requested) {
+			if v == nil || fresh == nil || fresh.SinceLogCheck == 0 { // the last: it has stepped down
+				continue
+			}
+			// The check must have begun after the node's first answer. Only its own clock can tell, as answers may be slow.
+			if fresh.SinceLogCheck > fresh.Time.Sub(v.Time) {
 				continue
 			}
 			v.MissingEntries, v.SinceLogCheck = fresh.MissingEntries, fresh.SinceLogCheck

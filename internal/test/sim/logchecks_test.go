@@ -108,7 +108,7 @@ func TestRefreshedLogChecksAreCurrent(t *testing.T) {
 			if took := time.Since(f.Now); took > within {
 				t.Errorf("it took %v", took)
 			}
-			return v.MissingEntries, f.Cluster(Cluster).LateLogChecks
+			return v.MissingEntries, f.Unmanaged[0].LateLogChecks
 		}
 		if missing, late := refresh(500 * time.Millisecond); missing > 0 || late != nil {
 			t.Errorf("with the whole log: %d entries are missing, and %v are late", missing, late)
