@@ -15,6 +15,7 @@ import (
 	"github.com/redoubtdb/redoubt/internal/base/memlimit"
 	"github.com/redoubtdb/redoubt/internal/history/rescue"
 	"github.com/redoubtdb/redoubt/internal/history/snapsocket"
+	"github.com/redoubtdb/redoubt/internal/telemetry/condition"
 	"github.com/redoubtdb/redoubt/node/internal/cluster"
 	"github.com/redoubtdb/redoubt/node/internal/coord/kept"
 	"github.com/redoubtdb/redoubt/node/internal/coord/membership"
@@ -321,7 +322,7 @@ func (n *Node) runRoles(ctx context.Context) error {
 }
 
 // Close stops serving and waits. It is idempotent. Run must have returned, or
-// its context have ended.
+// its context have ended. It fails if it gives up on a client that has not read the reply to a write.
 func (n *Node) Close() error {
 	n.closeOnce.Do(func() {
 		n.engine.Broker.Feeds.End(lastMessages)
@@ -329,8 +330,14 @@ func (n *Node) Close() error {
 		for _, r := range n.relays {
 			errs = append(errs, r.Close())
 		}
+		droppedBefore := n.server.DroppedWrites()
 		n.server.Drain()
-		n.closeErr = errors.Join(append(errs, n.server.Close())...)
+		errs = append(errs, n.server.Close())
+		// No health check can ask this node any more, and its log may be deleted with it. Its exit is reported.
+		if dropped := n.server.DroppedWrites() - droppedBefore; dropped > 0 {
+			errs = append(errs, fmt.Errorf("%s (connections closed: %d), so a popped job may be lost", condition.DroppedAtShutdown, dropped))
+		}
+		n.closeErr = errors.Join(errs...)
 		n.admin.Wait()
 		n.rescuer.tail.Close()
 	})

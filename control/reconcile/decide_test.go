@@ -15,6 +15,7 @@ import (
 	"github.com/redoubtdb/redoubt/control/fleet"
 	"github.com/redoubtdb/redoubt/control/spec"
 	"github.com/redoubtdb/redoubt/etcdfence"
+	"github.com/redoubtdb/redoubt/internal/telemetry/condition"
 )
 
 var noon = time.Date(2026, 3, 4, 12, 0, 0, 0, time.UTC)
@@ -610,5 +611,19 @@ func TestDeletionIsLeftToThePassThatSeesIt(t *testing.T) {
 	in.Operations = []Operation{{ID: "o", Kind: "delete", Version: in.Cluster.Version, State: OpPending}}
 	if d := Decide(in); len(d.Operations) > 0 {
 		t.Errorf("got %+v", d.Operations)
+	}
+}
+
+func TestRemovedNodeLeavesAnEventIfItDroppedReplies(t *testing.T) {
+	for why, want := range map[string]bool{condition.DroppedAtShutdown: true, "another error": false} {
+		d := Decide(scene(2, func(in *Input) {
+			gone := &in.Assigned[2]
+			gone.Goal, in.Nodes = fleet.Stop, in.Nodes[:2]
+			gone.Status.State, gone.Status.LastExit = fleet.Stopped, &fleet.Exit{Code: 1, Log: []string{"redoubt: " + why}}
+		}))
+		event := Event{Warning: true, Reason: condition.RepliesDropped, Message: "node shop-0001-003 " + why}
+		if slices.Contains(d.Events, event) != want {
+			t.Errorf("after %q: %+v", why, d.Events)
+		}
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"github.com/redoubtdb/redoubt/control/fleet"
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/base/bytesize"
+	"github.com/redoubtdb/redoubt/internal/telemetry/condition"
 )
 
 // shardDecider decides about the nodes of one shard.
@@ -66,6 +67,10 @@ func (s *shardDecider) decide() {
 func (d *decider) forgetStopped(m *member) bool {
 	if !m.stopped() {
 		return false
+	}
+	// Health reports this only for as long as the node is assigned.
+	if why := m.Status.LastExit.DroppedReplies(); why != "" {
+		d.events = append(d.events, Event{Warning: true, Reason: condition.RepliesDropped, Message: "node " + m.Node + " " + why})
 	}
 	d.fleet.Release(m.Host, m.Node)
 	d.act(Unassign{Host: m.Host, Node: m.Node})

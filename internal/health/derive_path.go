@@ -375,6 +375,12 @@ func (s subject) checkDroppedReplies(c Cluster) {
 		}
 		s.in(n.ID).add(condition.RepliesDropped, warning, "%s has closed a connection at a limit before it had the reply to a write (%d since the node started)", n.ID, v.DroppedWrites)
 	}
+	for _, p := range c.Processes {
+		s, exit := s.in(p.Node), p.Status.LastExit
+		if why := exit.DroppedReplies(); why != "" && s.now().Sub(exit.At) < condition.DroppedReplyShown && !s.found(condition.RepliesDropped) {
+			s.add(condition.RepliesDropped, warning, "%s %s", p.Node, why)
+		}
+	}
 }
 
 // checkWaits reports each budget on its own, because each has another remedy. Readers wait on replicas too.

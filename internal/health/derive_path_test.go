@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/redoubtdb/redoubt/control/fleet"
 	"github.com/redoubtdb/redoubt/control/spec"
 	"github.com/redoubtdb/redoubt/internal/health/probe"
 	"github.com/redoubtdb/redoubt/internal/telemetry/condition"
@@ -118,6 +119,9 @@ func pathCases() []deriveCase {
 		}},
 
 		{"one dropped reply", "warning RepliesDropped shop", func(f *fixture) { f.primary.Vitals.DroppedWrites = 1 }},
+		{"dropped at a shutdown", "warning RepliesDropped shop", func(f *fixture) { f.replicaExited(time.Minute, condition.DroppedAtShutdown) }},
+		{"dropped at a shutdown long ago", "", func(f *fixture) { f.replicaExited(condition.DroppedReplyShown, condition.DroppedAtShutdown) }},
+		{"another exit", "", func(f *fixture) { f.replicaExited(time.Minute, "x") }},
 		{"dropped before a failover", "warning RepliesDropped shop", func(f *fixture) {
 			v := f.cluster.Nodes[1].Answer.Vitals
 			v.DroppedWrites, v.SinceDroppedWrite = 1, condition.DroppedReplyShown-time.Second
@@ -194,4 +198,9 @@ func TestEachBudgetHasItsOwnCondition(t *testing.T) {
 	if got := Derive(f.Facts).Conditions; len(got) != 2 || got[0].Since.Equal(got[1].Since) {
 		t.Errorf("%+v", got)
 	}
+}
+
+func (f *fixture) replicaExited(ago time.Duration, why string) {
+	exit := &fleet.Exit{At: now.Add(-ago), Code: 1, Log: []string{"redoubt: " + why}}
+	f.cluster.Processes = []Process{{Assignment: fleet.Assignment{Node: "replica"}, Status: fleet.Status{LastExit: exit}}}
 }

@@ -19,6 +19,9 @@ const (
 	FailuresPerMinute = 30
 	// DroppedReplyShown is for how long one dropped reply is reported.
 	DroppedReplyShown = 10 * time.Minute
+	// DroppedAtShutdown begins the error with which a node exits if it has dropped replies while it was stopping. The
+	// control plane finds it in the agent's report, also across versions, so the text must not change.
+	DroppedAtShutdown = "stopped before every client had read the replies to its writes"
 	// LongWait is the wait for a budget that is reported. A throttled write waits less. A client's timeout ends
 	// its wait, so this must be below the 3 s that are a common default.
 	LongWait = 2500 * time.Millisecond
@@ -162,18 +165,19 @@ var pathRows = []Row{
 	{
 		Code:   RepliesDropped,
 		Area:   AreaLimits,
-		Levels: []Level{{Severity: Warning, When: "In the last " + Span(DroppedReplyShown) + ", a node has closed a connection at a limit before the client had the reply to a write."}},
+		Levels: []Level{{Severity: Warning, When: "In the last " + Span(DroppedReplyShown) + ", a node has closed a connection at a limit, or while it was stopping, before the client had the reply to a write."}},
 		Impact: "The write took effect, but its client got a connection error. If it was a pop, the job has left its queue and no worker has it. If the client retried, the write ran twice.",
 		Advice: "Check whether a job was lost. Then fix the client that does not read its replies, or raise the limit that closed it.",
 		Steps: []string{
-			"Search the named node's log for `closed a client before it had read the reply`. The line has the limit, and the client's user, name and address, and is logged at most once a minute.",
+			"Search the named node's log for `closed a client before it had read the reply`. The line has the limit, and the client's user, name and address, and is logged at most once a minute. " +
+				"A node that was replaced has no log any more, and leaves an event named `RepliesDropped` instead of the condition.",
 			"If that client pops jobs, push those that it never received again. The [history of the queue's key](change-data-capture.md#show-the-history-of-a-key) shows what was pushed and popped at that time.",
-			"If the limit is `maxmemory-clients` or `failover`, the client had stopped reading for a minute, while others waited for its memory or after a planned failover. " +
+			"If the limit is `maxmemory-clients` or `failover`, the client had stopped reading for a minute, while others waited for its memory or after a planned failover. A node that is stopping waits only 20 s. " +
 				"Look for a paused process or a slow network. If that cannot be avoided, [raise the limit](sizing.md#memory).",
 			"Otherwise the client's unread replies exceeded `client-output-buffer-limit`, or its input `client-query-buffer-limit`. Send shorter pipelines, or raise that limit.",
 			"To keep a job even if its worker fails, take it with `BLMOVE` or `XREADGROUP`, and remove it when it is done.",
 		},
-		Done: "`dropped_write_replies` in the node's `INFO stats` no longer grows. The condition clears " + Span(DroppedReplyShown) + " after the last case, or when the node restarts.",
+		Done: "`dropped_write_replies` in the node's `INFO stats` no longer grows. The condition clears " + Span(DroppedReplyShown) + " after the last case, or when the node next restarts.",
 	},
 	{
 		Code:   ClientsWaiting,
