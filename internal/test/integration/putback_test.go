@@ -251,7 +251,7 @@ func TestEtcdGoneUnderNodes(t *testing.T) {
 			wantContains(t, "snapshot create", c.Run(c.AsClient("snapshot", "create", "--name", "saved", "--from-node", replica.Addr)...),
 				"etcd lacks entries that were saved from memory", "redoubt recover")
 			c.killAll()
-			wantContains(t, "recover", c.Run("recover"), "from snapshot saved", "has every write that the node had applied")
+			wantContains(t, "recover", c.Run("recover"), "from snapshot saved", "has what one node had applied when its memory was saved")
 			c.Restart(replica)
 			db := c.Dial(replica.Addr)
 			defer db.Close()

@@ -89,10 +89,12 @@ func describeRecovery(r *snapshot.Recovered, dryRun bool) string {
 	for _, s := range r.BeyondSegments {
 		fmt.Fprintf(&b, "  abandoned     %s\n", s.Key)
 	}
+	if r.FromNode && !r.KeptEtcd {
+		// The node may have accepted more writes afterwards: automatic snapshots can come from memory too.
+		b.WriteString("That snapshot has what one node had applied when its memory was saved.\n")
+	}
 	if r.KeptEtcd {
 		b.WriteString("The whole log in etcd is kept.")
-	} else if r.FromNode {
-		b.WriteString("That snapshot was saved from a node's memory, and has every write that the node had applied.")
 	} else {
 		b.WriteString("If writes were acknowledged after that entry, they are lost. Segments and snapshots cannot\nshow whether there were any.")
 	}
