@@ -69,7 +69,9 @@ type Config struct {
 	Import []string
 	// From is another dev that the cluster begins with. Only for a new directory.
 	From From
-	Pair Pair
+	// Follows says that the caller fills the cluster with Dev.Follow.
+	Follows bool
+	Pair    Pair
 	// SkipUnsupported has Import and Dev.Follow leave out what has no equivalent.
 	SkipUnsupported bool
 	// SkipUnsupportedIndexes is SkipUnsupported for search indexes only.

@@ -74,7 +74,7 @@ type Dev struct {
 
 // Start runs everything and returns when each shard has a primary. ctx bounds
 // only the start. Errors: ErrConfig, ErrLocked (as *LockedError),
-// snapshot.ErrDataLeft when etcd/ is gone and s3/ is not, and those of the parts.
+// ErrUnseeded, snapshot.ErrDataLeft when etcd/ is gone and s3/ is not, and those of the parts.
 func Start(ctx context.Context, cfg Config) (*Dev, error) {
 	if err := cfg.check(); err != nil {
 		return nil, err
@@ -98,6 +98,9 @@ func (d *Dev) start(ctx context.Context) error {
 	if d.lock, err = lock(d.cfg.Dir); err != nil {
 		return err
 	}
+	if err := d.markNewDirectory(); err != nil {
+		return err
+	}
 	if err := newDisk(d.cfg.Dir, d.cfg.freeBytes).begin(); err != nil {
 		return err
 	}
@@ -108,7 +111,10 @@ func (d *Dev) start(ctx context.Context) error {
 	d.endpoints = Endpoints{PID: os.Getpid(), Started: time.Now().UTC(), Version: node.Version(), Cluster: Cluster}
 	d.endpoints.EncryptionKey, d.endpoints.EncryptSnapshots = d.keys.specs, d.cfg.EncryptSnapshots
 	for _, step := range []func(context.Context) error{
-		d.startPrivate, d.startAudit, d.startS3, d.startEtcd, d.recover, d.importData, d.startPair, d.findShards, d.begin, d.startTLS, d.chooseEndpoint, d.makeNodes, d.startMetrics, d.runNodes, d.startControl,
+		d.startPrivate, d.startAudit, d.startS3, d.startEtcd,
+		d.markEmptyCluster, d.recover, d.importData, d.checkSeeded, d.startPair, d.findShards, d.begin,
+		d.startTLS, d.chooseEndpoint, d.makeNodes, d.startMetrics,
+		d.runNodes, d.startControl, d.finishSeeding,
 	} {
 		if err := step(ctx); err != nil {
 			return err

@@ -15,6 +15,7 @@
 //	tls/           with Config.TLS: the nodes' authority (ca.crt, ca.key) and
 //	               certificate, which is issued at each start and renewed
 //	token          with Config.Control: an administrator's, for the API
+//	seeding        names the source of a new directory's data, until that is loaded
 //	followed       there once an import from running servers was begun
 //	peer.json      the other region's bucket and its keys, and the settings that a standby inherits
 //	audit.jsonl    audit events of the first cluster and of the control plane

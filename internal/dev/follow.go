@@ -44,23 +44,38 @@ func (d *Dev) Follow(ctx context.Context, f Following, tell func(importer.Progre
 			close(asked)
 		}
 	})
+	copied := sync.OnceFunc(func() {
+		if err := d.unmark(); err != nil {
+			cancel(err)
+		}
+	})
+	progress := func(p importer.Progress) {
+		begun()
+		if p.Phase == importer.PhaseFollowing || p.Phase == importer.PhaseCopied {
+			copied()
+		}
+		tell(p)
+	}
 	target := &importer.Cluster{Fence: d.cluster(), Dial: func(ctx context.Context, shard int) (net.Conn, error) {
 		return nodes.DialShard(ctx, d.shard(shard), "")
 	}}
 	cfg := importer.Config{
 		Sources: f.Sources, WritersStopped: f.WritersStopped, Target: importer.Server{Cluster: target}, Switch: asked,
 		SkipUnsupported: d.cfg.SkipUnsupported, SkipUnsupportedIndexes: d.cfg.SkipUnsupportedIndexes, TempDir: d.cfg.Dir, Logger: d.cfg.Logger,
-		Progress: func(p importer.Progress) { begun(); tell(p) },
+		Progress: progress,
 	}
 	for {
 		_, err := os.Stat(marker)
 		cfg.Resume = !errors.Is(err, fs.ErrNotExist)
 		r, err := runImport(ctx, cfg)
 		switch {
-		case err != nil && ctx.Err() != nil:
+		case err == nil, errors.Is(err, importer.ErrNoImport), errors.Is(err, importer.ErrNotEmpty):
+			// Nothing is left to copy, so later starts need no source.
+			return r, errors.Join(err, d.unmark())
+		case ctx.Err() != nil:
 			return r, context.Cause(ctx)
 		case cfg.Resume && errors.Is(err, importer.ErrResharding): // the shards answer once the move is decided
-		case err == nil || !cfg.Resume || importer.Permanent(err):
+		case !cfg.Resume || importer.Permanent(err):
 			return r, err
 		}
 		tell(importer.Progress{Phase: importer.PhaseConnecting, Problem: err.Error()})

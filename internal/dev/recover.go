@@ -34,7 +34,11 @@ func (d *Dev) recover(ctx context.Context) error {
 // the files or the other dev's data that the Config names.
 func (d *Dev) importData(ctx context.Context) (err error) {
 	c := d.recovery()
-	if d.imported, err = c.FinishImport(ctx); err == nil && d.imported == nil {
+	d.imported, err = c.FinishImport(ctx)
+	if err == nil && d.imported == nil {
+		d.imported, err = d.earlierImport(ctx)
+	}
+	if err == nil && d.imported == nil {
 		err = d.withImport(ctx, func(ctx context.Context, o snapshot.ImportOptions) (err error) {
 			d.imported, err = c.Import(ctx, o)
 			return err
@@ -46,16 +50,27 @@ func (d *Dev) importData(ctx context.Context) (err error) {
 	return nil
 }
 
+// importName is the name of the snapshot that is made of From or Import, or "" without them.
+func (c *Config) importName() string {
+	switch {
+	case c.From.Dir != "":
+		return "restored"
+	case len(c.Import) > 0:
+		return "import"
+	}
+	return ""
+}
+
 // withImport calls fn if the Config names data to begin with, while that can be read.
 func (d *Dev) withImport(ctx context.Context, fn func(context.Context, snapshot.ImportOptions) error) error {
 	o := snapshot.ImportOptions{
-		Name: "import", Shard: Shard, Shards: d.cfg.Shards, Files: d.cfg.Import, Progress: d.cfg.Progress, AllowIncomplete: d.cfg.AllowIncomplete,
+		Name: d.cfg.importName(), Shard: Shard, Shards: d.cfg.Shards, Files: d.cfg.Import, Progress: d.cfg.Progress, AllowIncomplete: d.cfg.AllowIncomplete,
 		Databases: d.cfg.Settings.Databases, SkipUnsupported: d.cfg.SkipUnsupported, SkipUnsupportedIndexes: d.cfg.SkipUnsupportedIndexes, Alone: true,
 	}
 	switch {
 	case d.cfg.From.Dir != "":
 		return d.withOrigin(ctx, func(ctx context.Context, from *snapshot.Origin, shards *snapshot.Cluster) error {
-			o.Name, o.From, o.FromShards = "restored", from, shards
+			o.From, o.FromShards = from, shards
 			return fn(ctx, o)
 		})
 	case len(d.cfg.Import) > 0:

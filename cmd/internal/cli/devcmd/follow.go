@@ -44,6 +44,7 @@ func (o *followOptions) check(cmd *cobra.Command, c *dev.Config, password string
 	case !follows && o.Switch:
 		return usage.Errorf(cmd, "--switch needs --from, the server to switch from")
 	}
+	c.Follows = len(o.urls) > 0
 	for _, url := range o.urls {
 		s, err := o.login.Server(cmd, url)
 		if err != nil {
