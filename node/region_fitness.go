@@ -9,8 +9,6 @@ import (
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/crypto/masterkey"
 	"github.com/redoubtdb/redoubt/internal/region/mirror"
-	"github.com/redoubtdb/redoubt/internal/region/pairing"
-	"github.com/redoubtdb/redoubt/internal/region/pairing/fitness"
 	"github.com/redoubtdb/redoubt/internal/region/pairing/pairstore"
 	"github.com/redoubtdb/redoubt/node/internal/coord/standby"
 	"github.com/redoubtdb/redoubt/node/internal/engine"
@@ -49,13 +47,8 @@ func (r *region) recordKeyError(ctx context.Context, loaded error) {
 func (r *region) mayWrapWith(ctx context.Context, masterKey string) error {
 	ctx, cancel := context.WithTimeout(ctx, fitnessTimeout)
 	defer cancel()
-	own, _, err := pairstore.Published(ctx, r.cfg.Etcd, r.cfg.Cluster)
-	if err != nil || !own.OwnsLog() || own.Role() == pairing.RoleNone {
-		return err
-	}
-	theirs, err := pairstore.PublishedReport(ctx, r.cfg.Etcd, r.cfg.Cluster, own, own.Peer)
-	ours := &fitness.Report{Shards: []fitness.Shard{{Number: r.cfg.Shard, Nodes: []fitness.Node{{MasterKey: masterKey}}}}}
-	if reason := fitness.Check(ours, theirs, time.Now()).Blocking(fitness.RotateKey); reason != "" {
+	reason, err := pairstore.KeyRefusal(ctx, r.cfg.Etcd, r.cfg.Cluster, r.cfg.Shard, masterKey)
+	if reason != "" {
 		return fmt.Errorf("the new master key is not used yet: %s", reason)
 	}
 	return err

@@ -53,6 +53,7 @@ type Dev struct {
 	endpoints Endpoints // without Nodes
 	recovered *recovery.Result
 	imported  *snapshot.Imported
+	clearText ClearText
 	standby   bool // at the start
 
 	shards    []int      // that have nodes; after Start, only followTopology uses it
@@ -114,7 +115,7 @@ func (d *Dev) start(ctx context.Context) error {
 		d.startPrivate, d.startAudit, d.startS3, d.startEtcd,
 		d.markEmptyCluster, d.recover, d.importData, d.checkSeeded, d.startPair, d.findShards, d.begin,
 		d.startTLS, d.chooseEndpoint, d.makeNodes, d.startMetrics,
-		d.runNodes, d.startControl, d.finishSeeding,
+		d.findClearSnapshots, d.encryptLogs, d.runNodes, d.startControl, d.finishSeeding,
 	} {
 		if err := step(ctx); err != nil {
 			return err

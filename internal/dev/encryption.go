@@ -1,13 +1,19 @@
 package dev
 
 import (
+	"context"
 	"fmt"
 	"path/filepath"
 	"slices"
 	"strings"
+	"time"
 
+	"github.com/redoubtdb/redoubt/internal/base/backoff"
 	"github.com/redoubtdb/redoubt/internal/control/keywrap"
+	"github.com/redoubtdb/redoubt/internal/crypto/keyring"
 	"github.com/redoubtdb/redoubt/internal/crypto/masterkey"
+	"github.com/redoubtdb/redoubt/internal/region/pairing/pairstore"
+	"github.com/redoubtdb/redoubt/snapshot"
 )
 
 // keys are those of Config.EncryptionKeys, in the forms that the parts take. Without any all is nil.
@@ -44,3 +50,96 @@ func (k keys) ofNewClusters() string {
 	}
 	return strings.TrimPrefix(k.specs[0], "awskms:")
 }
+
+// standbyKeyPatience is how long the mirror has to fetch the report of a standby that got the key while dev was down.
+const standbyKeyPatience = 10 * time.Second
+
+// encryptLogs creates the first data key of each shard whose log is in clear text, if there is a master key. A node
+// that finds a data key at its start encrypts from its first write. Left to itself, a primary would write clear text
+// until every recent node has the key, including replicas of the last run, which the lock proves to be dead.
+func (d *Dev) encryptLogs(ctx context.Context) error {
+	if d.keys.master == nil {
+		return nil
+	}
+	for _, shard := range d.shards {
+		if err := d.encryptLog(ctx, shard); err != nil {
+			return fmt.Errorf("encrypt the log of shard %d: %w", shard, err)
+		}
+	}
+	return nil
+}
+
+func (d *Dev) encryptLog(ctx context.Context, shard int) error {
+	st, err := d.shard(shard).State(ctx)
+	if err != nil {
+		return err
+	}
+	// The nodes of a new shard create its key, and a standby gets the primary region's.
+	if st.Tail == 0 || !st.Sealed.Mode.Writes() {
+		return nil
+	}
+	// Either copy counts: a second first key would take the place of one that object storage has lost.
+	published, err := d.shard(shard).DataKey(ctx)
+	if err != nil {
+		return err
+	}
+	ring := keyring.New(d.keys.master, d.store, Cluster).Shard(shard)
+	stored, err := ring.Objects(ctx)
+	if err != nil {
+		return err
+	}
+	if len(published) > 0 || len(stored) > 0 {
+		return nil
+	}
+	if err := d.awaitStandbyKey(ctx, shard); err != nil {
+		return err
+	}
+	d.clearText.Log = true
+	return ring.Advance(ctx, 0)
+}
+
+// awaitStandbyKey refuses a master key that a standby region lacks, because it could no longer read the log.
+func (d *Dev) awaitStandbyKey(ctx context.Context, shard int) error {
+	deadline := time.Now().Add(standbyKeyPatience)
+	for {
+		reason, err := pairstore.KeyRefusal(ctx, d.etcd.client, Cluster, shard, d.keys.master.ID())
+		if err != nil {
+			return err
+		}
+		if reason == "" {
+			return nil
+		}
+		if time.Now().After(deadline) {
+			return fmt.Errorf("%w: %s.\nFirst restart the standby with this --encryption-key. If it is gone, start without the key and run `redoubt standby detach`", ErrConfig, reason)
+		}
+		if err := backoff.Sleep(ctx, peerPoll); err != nil {
+			return err
+		}
+	}
+}
+
+// ClearText is what the first cluster stored without encryption, although it is now encrypted.
+type ClearText struct {
+	Log       bool     // this start has added the key to an existing log
+	Snapshots []string // by name
+}
+
+// findClearSnapshots lists the unencrypted snapshots, if new ones are encrypted.
+func (d *Dev) findClearSnapshots(ctx context.Context) error {
+	if !d.cfg.EncryptSnapshots {
+		return nil
+	}
+	all, err := d.repo().List(ctx)
+	if err != nil {
+		return fmt.Errorf("dev: %w", err)
+	}
+	for _, s := range all {
+		if s.Err == nil && slices.ContainsFunc(s.Manifest.Shards, func(part snapshot.Shard) bool { return part.Encrypted == nil }) {
+			d.clearText.Snapshots = append(d.clearText.Snapshots, s.Name)
+		}
+	}
+	return nil
+}
+
+// ClearText returns what was found at the start.
+func (d *Dev) ClearText() ClearText { return d.clearText }

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/clitest"
+	"github.com/redoubtdb/redoubt/internal/dev"
 )
 
 // A node's own port answers READONLY after a failover, so the banner names the primary port.
@@ -14,4 +15,13 @@ func TestBannerSendsApplicationsToThePrimaryPort(t *testing.T) {
 		t.Errorf("with a password: %s", got)
 	}
 	clitest.WantContains(t, "without a primary port", connectAdvice("", ""), "READONLY", "--primary-port")
+}
+
+func TestBannerNamesWhatIsStillInClearText(t *testing.T) {
+	if got := clearTextAdvice(dev.ClearText{}, "d"); got != "" {
+		t.Errorf("without clear text: %s", got)
+	}
+	const gc = "snapshot gc --dir d --keep-snapshots 1 --log-retention 0 --delete-named"
+	clitest.WantContains(t, "snapshots", clearTextAdvice(dev.ClearText{Snapshots: []string{"a", "b"}}, "d"), "2 snapshots (a, b)", gc)
+	clitest.WantContains(t, "only the log", clearTextAdvice(dev.ClearText{Log: true}, "d"), "the log from before the key", gc)
 }

@@ -91,11 +91,30 @@ In another terminal:
 	}
 	if len(e.EncryptionKey) > 0 && !e.EncryptSnapshots {
 		fmt.Fprint(w, "\nThe log is encrypted, but snapshots are not, because of --encrypt-snapshots=false.\n")
+	} else if d.StandbyOf() == "" { // a standby has what the primary region keeps
+		fmt.Fprint(w, clearTextAdvice(d.ClearText(), c.Dir))
 	}
 	fmt.Fprint(w, "\nCtrl-C stops it; nothing that was acknowledged is lost, not even by kill -9.\n")
 	if ip := net.ParseIP(c.Bind); e.PasswordFile == "" && c.Settings.Directives == nil && ip != nil && !ip.IsLoopback() {
 		fmt.Fprintf(w, "\nWarning: on %s only local clients are accepted while there is no password; set --requirepass.\n", c.Bind)
 	}
+}
+
+// clearTextAdvice says what a master key does not protect, and how to delete it. It is empty if there is nothing.
+func clearTextAdvice(found dev.ClearText, dir string) string {
+	what := "the log"
+	if n := len(found.Snapshots); n > 0 {
+		what = fmt.Sprintf("%s (%s) and any log", output.Plural(n, "snapshot", "snapshots"), strings.Join(found.Snapshots, ", "))
+	} else if !found.Log {
+		return ""
+	}
+	return fmt.Sprintf(`
+Warning: %[1]s from before the key can still be read without it.
+These commands keep the current data, and delete ALL older snapshots and restore points:
+  %[2]s snapshot create%[3]s
+  %[2]s snapshot gc%[3]s --keep-snapshots 1 --log-retention 0 --delete-named
+Older writes can remain in etcd/ and in the next segment. A copy made with --from-dir has no clear text.
+`, what, output.ProgramName(), flags.DirArg(dir))
 }
 
 // connectAdvice tells applications where to connect. primary is the address of the primary port, or "" if there is none.

@@ -146,3 +146,20 @@ func KeyError(ctx context.Context, etcd clientv3.KV, cluster string, shard int) 
 	}
 	return string(resp.Kvs[0].Value), nil
 }
+
+// KeyRefusal says why a shard must not wrap a data key with a master key, which would stop the standby; "" if it may.
+func KeyRefusal(ctx context.Context, etcd clientv3.KV, cluster string, shard int, masterKey string) (string, error) {
+	own, _, err := Published(ctx, etcd, cluster)
+	if err != nil {
+		return "", err
+	}
+	if !own.OwnsLog() || own.Role() == pairing.RoleNone {
+		return "", nil
+	}
+	theirs, err := PublishedReport(ctx, etcd, cluster, own, own.Peer)
+	if err != nil {
+		return "", err
+	}
+	ours := &fitness.Report{Shards: []fitness.Shard{{Number: shard, Nodes: []fitness.Node{{MasterKey: masterKey}}}}}
+	return fitness.Check(ours, theirs, time.Now()).Blocking(fitness.RotateKey), nil
+}
