@@ -67,16 +67,23 @@ Redis is running on this machine, choose another --port.
 current state or at the point in time given by --at. The other dev may be running and
 is not changed. So that both can run, ports that you do not give are chosen at random,
 and there is no control plane without --api-port. A sharded source is copied at one
-moment across all shards. The copy is standalone unless you pass --shards.
+moment across all shards. The copy is standalone unless you pass --shards. An encrypted
+source needs its key in --encryption-key, which then encrypts the copy too.
 
 --standby-of makes a new directory the standby region of a running dev, whose password
 and encryption key it takes. Pass the same --config, if any. Ports are chosen as with
 --from-dir. Both directories remember the pair; see "redoubt switchover".
 
+If --import, --from, --from-dir or --standby-of fails, fix the cause and repeat the
+command. Until the data is loaded, dev refuses to start on that directory without it.
+
 --encryption-key encrypts the log and the snapshots, the control plane's private keys,
-and new clusters that name no other key. Pass it at every start; commands that are given
-the directory find it themselves. With --encrypt-snapshots=false, the first cluster's
-snapshots are plain RDB files (further clusters have their own such setting).
+and new clusters that name no other key. Pass it at every start, also with --recover and
+--from-dir. While dev runs, other commands find it through --dir. With
+--encrypt-snapshots=false, the first cluster's snapshots are plain RDB files (further
+clusters have their own such setting). A key that you add to an existing directory
+encrypts from the first write. Older data stays readable, and dev prints how to delete
+it. In a pair, add the key to the standby first.
 
 --shards or --cluster-enabled starts in cluster mode. --port then reaches some node, as
 the address for cluster clients, and the nodes take the next free ports. Each node is a
