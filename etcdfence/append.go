@@ -108,12 +108,15 @@ func (t *Term) begin(ctx context.Context, e *wal.Entry, limit int64) (*stagedEnt
 	t.stageMu.Lock()
 	defer t.stageMu.Unlock()
 	t.pauses.wait(ctx)
+
+	// These checks are not the fence: the lease can expire right after them. The fence is appendTxn, which etcd evaluates.
 	if !t.Valid() && !broken.Is(broken.PlainAppend) {
 		return nil, t.over("append")
 	}
 	if err := t.follows(e); err != nil {
 		return nil, fmt.Errorf("append: %w", err)
 	}
+
 	st, err := t.stage(ctx, e, limit)
 	if err != nil {
 		return nil, err
@@ -158,18 +161,26 @@ func (t *Term) send(ctx context.Context, st *stagedEntry, piece bool) error {
 	for try := 1; ; try++ {
 		r, raftTerm, unconfirmed := t.nextRequest(seq, piece)
 		if !unconfirmed {
-			return nil
+			return nil // a later entry was stored, which proves that this one was
 		}
-		resp, err := t.s.do(etcdpick.Hurry(ctx, raftTerm), "append", t.attemptTimeout(), t.s.k.appendTxn(r, t.createRev, put, st.lastPiece))
+
+		txn := t.s.k.appendTxn(r, t.createRev, put, st.lastPiece)
+		resp, err := t.s.do(etcdpick.Hurry(ctx, raftTerm), "append", t.attemptTimeout(), txn)
 		if err == nil {
-			if again, err := t.answered(ctx, r, resp); !again {
-				return err
+			again, err := t.answered(ctx, r, resp)
+			if again {
+				continue
 			}
-			continue
+			return err
 		}
-		if st.unanswered++; permanent(err) {
+
+		st.unanswered++
+		if permanent(err) {
 			return fmt.Errorf("append entry %d: %w", seq, err)
 		}
+
+		// etcd may have stored the entry and lost only the response. It is safe to send it again: the transaction
+		// requires a free seq, and otherwise returns the entry that is there.
 		t.mark(seq, func(f *flight) { f.unsure = true })
 		t.s.log.Log(ctx, level(&b), "outcome of append unknown, retrying", "seq", seq, "try", try, "err", err)
 		if cause := backoff.Sleep(ctx, b.Next()); cause != nil {
@@ -193,6 +204,7 @@ func (t *Term) answered(ctx context.Context, r appendRequest, resp *clientv3.Txn
 	if err != nil {
 		return false, fmt.Errorf("append entry %d: %w", seq, err)
 	}
+
 	t.mu.Lock()
 	t.seenRev, t.raftTerm = max(t.seenRev, resp.Header.Revision), resp.Header.RaftTerm
 	inFlight := sizeOf(t.flights)
@@ -200,19 +212,23 @@ func (t *Term) answered(ctx context.Context, r appendRequest, resp *clientv3.Txn
 	t.space.appended += inFlight - sizeOf(t.flights)
 	t.windowChanged()
 	t.mu.Unlock()
+
 	switch v {
 	case committed:
 		t.observeHead()
 		if !a.succeeded && a.leaderRev != t.createRev {
+			// An earlier attempt has stored the entry. It stays committed, although the term has ended since.
 			t.lose(fmt.Errorf("%w: leader key changed after entry %d", wal.ErrFenced, seq))
 		}
 		return false, nil
 	case fencedOff:
 		return false, t.fencedAppend(seq)
 	case askAgain:
+		// The request compared an outdated sealed pointer.
 		t.trimmed(*a.sealed)
 		return true, nil
 	case overtook:
+		// The request reached etcd before its predecessor, and was refused so that the log has no hole.
 		if cause := t.awaitWindow(ctx, func() bool { return t.mayResend(seq) }); cause != nil {
 			return false, t.ended(cause, fmt.Sprintf("append: outcome of entry %d unknown while its predecessor is in flight", seq))
 		}

@@ -11,13 +11,19 @@ func (k *keys) appendTxn(r appendRequest, createRev int64, put clientv3.Op, afte
 	if broken.Is(broken.PlainAppend) {
 		return clientv3.OpTxn(nil, []clientv3.Op{put}, nil)
 	}
+
 	key := k.entry(r.at.Seq)
 	cmps := append(make([]clientv3.Cmp, 0, 6),
+		// The fence: a deposed primary's leader key is gone, and its successor's has another revision.
 		k.isLeader(createRev),
+		// The seq is free, so a repeated request overwrites nothing.
 		clientv3.Compare(clientv3.CreateRevision(key), "=", 0),
+		// Nothing was trimmed since. Otherwise a delayed request could find its seq free again, and resurrect the entry.
 		clientv3.Compare(clientv3.ModRevision(k.sealed), "=", r.sealed.rev))
+
+	// The entry continues the one before it, so the log has no hole even if requests overtake each other.
 	switch before := r.at.Seq - 1; {
-	case before <= r.sealed.Seq:
+	case before <= r.sealed.Seq: // the predecessor has left the head
 	case r.early && broken.Is(broken.UnorderedAppend):
 	case r.predecessor == "" || broken.Is(broken.AnyPredecessor):
 		cmps = append(cmps, k.isThere(before))
@@ -28,6 +34,8 @@ func (k *keys) appendTxn(r appendRequest, createRev int64, put clientv3.Op, afte
 	if afterPiece != "" {
 		cmps = append(cmps, clientv3.Compare(clientv3.CreateRevision(afterPiece), ">", 0))
 	}
+
+	// If a comparison fails, the reads tell which one, and what became of an earlier attempt.
 	return clientv3.OpTxn(cmps,
 		[]clientv3.Op{put},
 		[]clientv3.Op{clientv3.OpGet(k.leader), clientv3.OpGet(key), clientv3.OpGet(k.sealed)})
@@ -45,7 +53,8 @@ func (k *keys) isThere(seq uint64) clientv3.Cmp {
 
 // appendAnswer decodes the response to an appendTxn.
 func (s *Shard) appendAnswer(resp *clientv3.TxnResponse) (a appendAnswer, err error) {
-	if a.succeeded = resp.Succeeded; a.succeeded {
+	a.succeeded = resp.Succeeded
+	if a.succeeded {
 		return a, nil
 	}
 	if kv := kvOf(resp, 0); kv != nil {

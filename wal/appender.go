@@ -201,11 +201,14 @@ func (a *Appender) Add(u *Unit) (uint64, error) {
 	if size > MaxPayload {
 		return 0, fmt.Errorf("%w: %d bytes, the limit is %d", ErrTooLarge, size, MaxPayload)
 	}
+
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if a.closed {
 		return 0, a.err
 	}
+
+	// A unit is never split. If it does not fit, it begins the next entry, and a large one has an entry to itself.
 	isLarge := size >= large.From
 	if a.open.units > 0 && (isLarge || a.open.size+size > a.cfg.MaxBatch) {
 		a.closeBatch()
@@ -214,8 +217,9 @@ func (a *Appender) Add(u *Unit) (uint64, error) {
 	if !u.Deadline.IsZero() && (b.deadline.IsZero() || u.Deadline.Before(b.deadline)) {
 		b.deadline = u.Deadline
 	}
+
 	if isLarge {
-		// Whoever adds it holds up others: the copying is left to the goroutine.
+		// The caller holds up other clients, so the copying is left to the sender.
 		b.parts = u.take()
 		for _, p := range b.parts {
 			b.size += len(p)
@@ -224,10 +228,13 @@ func (a *Appender) Add(u *Unit) (uint64, error) {
 		b.payload = u.appendAfter(bufpool.Grow(b.payload, size), &b.origin)
 		b.size = len(b.payload)
 	}
+
+	// The caller admits its next write by these totals.
 	stored := a.cfg.Stored(b.size - before)
 	b.stored += stored
 	a.stored.Add(stored)
 	a.queued.Add(int64(b.size - before))
+
 	seq := a.added()
 	if isLarge {
 		a.closeBatch()
@@ -259,10 +266,12 @@ func (a *Appender) EndEntry() {
 
 // added counts what was added to the open batch, whose seq it returns.
 func (a *Appender) added() uint64 {
-	switch a.open.units++; {
+	a.open.units++
+	switch {
 	case !a.gathered():
+		// The sender waits for its turn or for more units, and would only go back to sleep.
 	case a.cork.on && len(a.full) == 0:
-		a.cork.delay(a)
+		a.cork.delay(a) // the rest of a pipeline follows
 	default:
 		a.nudge()
 	}

@@ -18,7 +18,12 @@ type cork struct {
 func (a *Appender) Cork(on bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if a.cork.on = on; !on && a.cork.cancel() {
+	a.cork.on = on
+	if on {
+		return
+	}
+	delayed := a.cork.cancel()
+	if delayed {
 		a.nudge()
 	}
 }

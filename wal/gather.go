@@ -79,7 +79,8 @@ func (a *Appender) waitUnits(ctx context.Context, want int, d time.Duration) (un
 	}
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if a.wanted = 0; len(a.full) > 0 {
+	a.wanted = 0
+	if len(a.full) > 0 {
 		return want
 	}
 	return a.open.units
@@ -96,5 +97,5 @@ func (a *Appender) await(units int) bool {
 
 // gathered tells whether the goroutine has no reason to wait for more units. a.mu is held.
 func (a *Appender) gathered() bool {
-	return !a.pacing && a.open.units >= a.wanted || len(a.full) > 0
+	return (!a.pacing && a.open.units >= a.wanted) || len(a.full) > 0
 }

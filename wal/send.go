@@ -15,6 +15,19 @@ import (
 	"github.com/redoubtdb/redoubt/internal/base/bufpool"
 )
 
+// Group commit. Add appends each unit to the open batch and returns at once. A sender turns batches into entries:
+//
+//	next, take   wait for a batch and for the pacer, and close the open batch if no full one is queued
+//	begin        make the batch the entry after the last one, and let the Writer fix its place
+//	finish       send the entry and wait for the quorum; then commit it, and all entries before it
+//	gather       if only one append is in flight at a time, wait briefly for the clients that were just answered
+//
+// No timer decides the size of an entry. The open batch grows for as long as no sender may take it, so an idle log sends
+// a single unit at once, and a busy one sends all that arrived during the last append.
+//
+// Each entry continues its predecessor's checksum, so entries are begun one at a time, by the sender that holds the
+// baton. Only finish runs concurrently. Answers may arrive in any order, but commits are reported in the log's order.
+
 // serial makes a Pipeline of depth 1 from any Writer.
 type serial struct{ Writer }
 
@@ -60,6 +73,7 @@ func (a *Appender) send(ctx context.Context, turn chan *baton) bool {
 	case <-ctx.Done():
 		return false
 	}
+
 	for {
 		b, alone := a.next(ctx)
 		if b == nil {
@@ -70,10 +84,15 @@ func (a *Appender) send(ctx context.Context, turn chan *baton) bool {
 			a.abort(err)
 			return false
 		}
-		if held.last = f.at; !alone {
+		held.last = f.at
+
+		if !alone {
+			// The entry's place is fixed, so another sender can begin the next one while this one waits for etcd.
 			turn <- held
 			return a.finish(f, finish)
 		}
+
+		// No append may overlap with this one, so we keep the baton.
 		if !a.finish(f, finish) {
 			return false
 		}
@@ -117,10 +136,14 @@ func (a *Appender) take(now time.Time) (b *batch, alone bool, wait time.Duration
 	default:
 	}
 	a.cork.cancel()
+	a.pacing = false
+
 	ended := a.err != nil && !broken.Is(broken.PlainAppend)
-	if a.pacing = false; ended || len(a.full) == 0 && a.open.units == 0 {
+	empty := len(a.full) == 0 && a.open.units == 0
+	if ended || empty {
 		return nil, false, 0
 	}
+
 	load := load{appends: len(a.flights), backlog: len(a.full) > 0}
 	if load.appends > 0 {
 		bytes := 0
@@ -133,6 +156,8 @@ func (a *Appender) take(now time.Time) (b *batch, alone bool, wait time.Duration
 		a.pacing = true
 		return nil, false, wait
 	}
+
+	// The open batch is closed only now, so that it has taken units until the last moment.
 	if len(a.full) == 0 {
 		a.closeBatch()
 	}
@@ -175,6 +200,7 @@ func (a *Appender) begin(ctx context.Context, last Position, b *batch) (flight, 
 		return flight{}, nil, err
 	}
 	b.sent = e.Position()
+
 	for wait := fullRetryMin; ; wait = min(wait*2, fullRetryMax) {
 		f := flight{batch: b, at: b.sent, time: e.Time, began: time.Now()}
 		finish, err := a.w.Begin(ctx, e)
@@ -187,6 +213,7 @@ func (a *Appender) begin(ctx context.Context, last Position, b *batch) (flight, 
 		if !errors.Is(err, ErrHeadFull) {
 			return flight{}, nil, fmt.Errorf("append entry %d: %w", e.Seq, err)
 		}
+		// The units have already run, so they cannot be refused. The same entry is tried until the head is trimmed.
 		if backoff.Sleep(ctx, wait/2+rand.N(wait/2)) != nil {
 			return flight{}, nil, ErrClosed
 		}
@@ -199,6 +226,9 @@ func (a *Appender) finish(f flight, finish func() error) bool {
 		a.abort(fmt.Errorf("append entry %d: %w", f.at.Seq, err))
 		return false
 	}
+
+	// A stored entry proves that all earlier ones are stored. So this loop may commit the entries of other senders, or
+	// find that a later entry's sender has committed ours.
 	a.commitMu.Lock()
 	defer a.commitMu.Unlock()
 	for a.Committed() < f.at.Seq {
@@ -220,17 +250,20 @@ func (a *Appender) commitOldest() (Position, AppendStats) {
 	f := a.flights[0]
 	a.flights = slices.Delete(a.flights, 0, 1)
 	latency := time.Since(f.began)
-	if a.pacer.observe(latency, f.size); a.pacing {
+	a.pacer.observe(latency, f.size)
+	if a.pacing {
 		a.nudge()
 	}
 	a.progress = time.Time{}
 	if len(a.flights) > 0 || a.taken != nil {
 		a.progress = f.began.Add(latency)
 	}
+
 	a.tail, a.tailTime = f.at, f.time
 	a.committed.Store(f.at.Seq)
 	a.stored.Add(-f.stored)
 	a.queued.Add(-int64(f.size))
+
 	keep := a.waiters[:0]
 	for _, w := range a.waiters {
 		if w.seq <= f.at.Seq {

@@ -198,7 +198,7 @@ func (e *Engine) runAgain(b *blockedClient) error {
 	e.beginUnit()
 	b.more = false
 	out := &resp.Writer{Proto: s.proto, Limit: e.Limits.reply(), Later: true}
-	switch err := e.admit(s, b.cmd, b.wait.Args); err {
+	switch err := checkCommand(s, b.cmd, b.wait.Args); err {
 	case nil:
 		e.invokeAlone(s, out, b.cmd, b.wait.Args)
 	case errForward:

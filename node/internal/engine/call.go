@@ -14,6 +14,7 @@ func (e *Engine) invokeAlone(s *Session, out *resp.Writer, cmd *command.Command,
 		e.ctx.Blocker = s
 		defer func() { e.ctx.Blocker = nil }()
 	}
+
 	as := s.account // a transaction may end with AUTH
 	e.acting = s
 	e.freezeTime(cmd)
@@ -21,7 +22,9 @@ func (e *Engine) invokeAlone(s *Session, out *resp.Writer, cmd *command.Command,
 	if s.resumable != nil {
 		e.ctx.Referrer = s.resumable.referrer(cmd)
 	}
+
 	e.invoke(&e.ctx, s, out, cmd, args)
+
 	e.ctx.Referrer = nil
 	if s.affinity == SentinelReplica && e.admission.granted() {
 		s.affinity = SentinelPrimary
@@ -29,7 +32,7 @@ func (e *Engine) invokeAlone(s *Session, out *resp.Writer, cmd *command.Command,
 	e.scripts.cache.Trim()
 	e.madeByClient(s, as)
 	if e.admission.granted() && (e.readValues || e.replyKinds.hasValues(cmd, args)) {
-		e.unit.Deadline = replyDeadline(s)
+		e.unit.Deadline = replyDeadline(s) // the reply may be the only copy of a value, see onlycopy.go
 	}
 	e.acting = nil
 }
@@ -84,6 +87,8 @@ func (e *Engine) invoke(x *command.Ctx, s *Session, out *resp.Writer, cmd *comma
 	x.Valkey = cmd.Categories&(command.CatJSON|command.CatSearch) != 0 && e.Dialect.choose(s, e.ctx.Now)
 	again := s.blocked != nil // it has waited
 	changes := len(e.slots)
+
+	// Each case calls the handler once. They differ in what can be undone afterwards.
 	switch {
 	case e.undo.open:
 		e.undo.call(e, x)
@@ -93,6 +98,8 @@ func (e *Engine) invoke(x *command.Ctx, s *Session, out *resp.Writer, cmd *comma
 		cmd.Handler(x)
 	}
 	x.Args, x.Cmd, x.Out = nil, nil, nil
+
+	// The command's observers: the audit log, client-side caches, usage and MONITOR.
 	if e.audit.runs[cmd.Number()] {
 		s.auditRun(cmd, args, out.B[before:])
 	}
@@ -108,10 +115,13 @@ func (e *Engine) invoke(x *command.Ctx, s *Session, out *resp.Writer, cmd *comma
 	if len(e.monitors) > 0 && !again && cmd.Flags&command.SkipMonitor == 0 && (e.depth == 0 || e.inExec || s == e.scripts.client) {
 		e.feedMonitors(s, cmd, args)
 	}
+
+	// A command that waits is counted when it gets its reply.
 	if timed {
 		e.stats.ReadClock(e.ctx.Now)
 	}
-	if reply := out.B[before:]; len(reply) > 0 || cmd.Flags&command.Blocking == 0 && s.blocked == nil { // otherwise the client waits
+	reply := out.B[before:]
+	if len(reply) > 0 || (cmd.Flags&command.Blocking == 0 && s.blocked == nil) {
 		st := e.stats.Count(cmd, reply)
 		if timed {
 			e.stats.Took(st, cmd, args, e.stats.Clock()-start, e.ctx.Now, s.peer.Addr, s.name)
@@ -122,6 +132,7 @@ func (e *Engine) invoke(x *command.Ctx, s *Session, out *resp.Writer, cmd *comma
 			e.stats.Share(st)
 		}
 	}
+
 	if e.unit.Empty() { // otherwise the unit's own entry comes later than all it read
 		e.wait = max(e.wait, e.dependsOn(cmd, args))
 	}

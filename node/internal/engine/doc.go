@@ -10,7 +10,8 @@
 //	affinity, state, cursors   which node a client wants; moving it there
 //	resumable, resumables, resumetoken, resumereferences   forwarded connections that survive a crash
 //	lock, batch            who executes next; what runs under one hold of the lock
-//	run, permit, route     what may run, and what comes of it
+//	run, admit, finish     the life of a command; start here
+//	permit, route          the user's rules, and the slot's node
 //	flow, flowneeds, flowscripts, flowkeys   what has to wait for a budget, for which, and blocked clients among those
 //	requestlimit, replylimit, replysize   what can never fit
 //	slots                  what clients lose when a slot leaves the shard
@@ -45,9 +46,9 @@
 //
 // # A command
 //
-// Whoever has commands to run takes the lock and begins a Batch. Run judges one command
-// (authentication, MULTI, the user's rules, the route, role, lease, memory, room in the
-// log), calls its handler, and puts what it changed into the log as one unit. It returns
+// Whoever has commands to run takes the lock and begins a Batch. Run admits one command
+// (authentication, MULTI, the user's rules, the route, role, memory, lease, room in the
+// log), executes its handler, and finishes by adding its effects to the log as one unit. It returns
 // the entry that the reply waits for: the unit's own, or when it only read, that of the last
 // uncommitted write to a key that it names. Then whoever waited for a key that has changed is
 // served, each by a unit of its own.

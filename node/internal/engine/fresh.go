@@ -67,7 +67,7 @@ func (s *Session) Ticket() *fresh.Ticket { return s.ticket }
 // does, without the lock.
 func (s *Session) Heard() { s.ticket = nil }
 
-// admitFresh follows admit, which has said refusal, for a client that readsFresh. behind: it has been given a
+// admitFresh follows checkCommand, which has said refusal, for a client that readsFresh. behind: it has been given a
 // ticket to wait for.
 func (e *Engine) admitFresh(s *Session, cmd *command.Command, refusal error) (behind bool, _ error) {
 	// That a function writes is data, too, and may be so no longer.

@@ -42,6 +42,7 @@ func (e *Engine) beginUnit() {
 // is over and the reply must not leave.
 func (e *Engine) endUnit() (uint64, error) {
 	e.indexes.Update()
+
 	if e.aborted != nil && !e.unit.Empty() { // it had no savepoint
 		e.Broker.DropBacklog() // it has the messages that are dropped here
 		e.taint(e.aborted)
@@ -51,19 +52,24 @@ func (e *Engine) endUnit() (uint64, error) {
 		return 0, ErrLost // what is read from here on may depend on what the log does not have
 	}
 	if e.unit.Empty() {
-		return e.wait, nil
+		return e.wait, nil // it waits only for the uncommitted writes that it has read
 	}
+
+	// Add only queues the unit. It returns the seq of the entry that is being filled.
 	e.Moves.BeforeLog(e.everything)
 	seq, err := e.term.Add(&e.unit)
 	if err != nil {
+		// The keyspace has already changed, and the log will never have that change.
 		e.pushes.Reset()
 		e.taint(err)
 		return 0, err
 	}
+
 	e.term.executed = seq
 	e.recent.logged(seq)
 	e.Replay.Logged(seq)
 	e.written = e.ctx.Now
+	// Until the entry is committed, a reply that reads one of these keys waits for it too (dependsOn).
 	if e.everything {
 		e.last.floor = seq
 	}
@@ -141,8 +147,11 @@ func (t *term) admitWrite(size int64) error {
 
 // checkWrite decides whether a write of size bytes of arguments may run on this primary.
 func (e *Engine) checkWrite(size int64) error {
-	if err := e.term.admitWrite(size); err != nil || e.Importing() {
+	if err := e.term.admitWrite(size); err != nil {
 		return err
+	}
+	if e.Importing() {
+		return nil // only the source deletes expired keys, see mode
 	}
 	// There may have been no room when the batch began: then its commands log nothing.
 	e.ctx.Mode = command.Primary

@@ -5,7 +5,8 @@
 //
 //	server, listen, tls   who is let in, and how
 //	screen, reserve       links from nodes and tools beyond maxclients
-//	conn, batch           one client: read, run, reply
+//	conn, batch           one client, and the life of its requests; start here
+//	read, pipeline, execute, respond   the steps of that life
 //	link                  a forwarded client whose relay can resume it
 //	shared, local         many forwarded clients on one link, over TCP or a Unix socket
 //	loop                  many clients in one goroutine
