@@ -12,14 +12,20 @@ func configRows() []*command.Command {
 	const help = command.Loading | command.Stale
 	everywhere := []string{"request_policy:all_nodes", "response_policy:all_succeeded"}
 	return []*command.Command{{
-		Name: "config", Group: "server", Since: "2.0.0", Arity: -2,
+		Name: "config", Summary: "Commands about parameters of the server",
+		Group: "server", Since: "2.0.0", Arity: -2,
 		Sub: []*command.Command{
-			{Name: "get", Since: "2.0.0", Arity: -3, Flags: engine.AdminAnywhere, Handler: configGet},
-			{Name: "set", Since: "2.0.0", Arity: -4, Flags: engine.AdminAnywhere, Handler: configSet, Secret: configSecret,
+			{Name: "get", Summary: "Returns the values of parameters",
+				Since: "2.0.0", Arity: -3, Flags: engine.AdminAnywhere | command.Polled | command.Repeatable, Handler: configGet},
+			{Name: "set", Summary: "Sets parameters, all or none",
+				Since: "2.0.0", Arity: -4, Flags: engine.AdminAnywhere | command.SkipBudget, Handler: configSet, Secret: configSecret,
 				Tips: everywhere},
-			{Name: "resetstat", Since: "2.0.0", Arity: 2, Flags: engine.AdminAnywhere, Handler: configResetStat, Tips: everywhere},
-			{Name: "rewrite", Since: "2.8.0", Arity: 2, Flags: engine.AdminAnywhere, Handler: configRewrite, Tips: everywhere},
-			{Name: "help", Since: "5.0.0", Arity: 2, Flags: help, Handler: func(x *command.Ctx) { x.Help(configHelp...) }},
+			{Name: "resetstat", Summary: "Sets the counters of INFO to zero",
+				Since: "2.0.0", Arity: 2, Flags: engine.AdminAnywhere, Handler: configResetStat, Tips: everywhere},
+			{Name: "rewrite", Summary: "Fails: a node has no configuration file that it could write",
+				Since: "2.8.0", Arity: 2, Flags: engine.AdminAnywhere, Handler: configRewrite, Tips: everywhere},
+			{Name: "help", Summary: "Explains the subcommands",
+				Since: "5.0.0", Arity: 2, Flags: help, Handler: func(x *command.Ctx) { x.Help(configHelp...) }},
 		},
 	}}
 }

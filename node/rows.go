@@ -1,7 +1,6 @@
 package node
 
 import (
-	"slices"
 	"sync"
 
 	"github.com/redoubtdb/redoubt/node/command"
@@ -17,12 +16,12 @@ func Table() *command.Table { return table() }
 // table is built once, since rows are completed in place.
 var table = sync.OnceValue(func() *command.Table {
 	var t *command.Table
-	own := slices.Concat(configRows(), admin.Rows())
 	t = command.NewTable(
 		command.Data(),
 		command.Introspection(func() *command.Table { return t }),
 		engine.Rows(),
-		command.Summarize(own, summaries),
+		configRows(),
+		admin.Rows(),
 	)
 	return t
 })

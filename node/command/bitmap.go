@@ -21,20 +21,23 @@ func bitmapRows() []*Command {
 	field[0].Notes = "This command allows both access and modification of the key"
 	rows := []*Command{
 		{Name: "setbit", Summary: "Sets or clears a bit of a string",
-			Since: "2.2.0", Arity: 4, Flags: Write | DenyOOM, KeySpecs: one(rw), Handler: cmdSetBit},
+			Since: "2.2.0", Arity: 4, Flags: Write | DenyOOM, KeySpecs: one(rw),
+			Reply: ReplyShort, Effects: EffectsArguments, Handler: cmdSetBit},
 		{Name: "getbit", Summary: "Returns a bit of a string",
-			Since: "2.2.0", Arity: 3, Flags: ReadOnly | Fast, KeySpecs: one(access), Handler: cmdGetBit},
+			Since: "2.2.0", Arity: 3, Flags: ReadOnly | Fast, KeySpecs: one(access), Reply: ReplyShort, Handler: cmdGetBit},
 		{Name: "bitcount", Summary: "Counts the bits that are set in a string or a part of it",
-			Since: "2.6.0", Arity: -2, Flags: ReadOnly, KeySpecs: one(access), Handler: cmdBitCount},
+			Since: "2.6.0", Arity: -2, Flags: ReadOnly, KeySpecs: one(access), Reply: ReplyShort, Handler: cmdBitCount},
 		{Name: "bitpos", Summary: "Finds the first bit that is set, or clear, in a string or a part of it",
-			Since: "2.8.7", Arity: -3, Flags: ReadOnly, KeySpecs: one(access), Handler: cmdBitPos},
+			Since: "2.8.7", Arity: -3, Flags: ReadOnly, KeySpecs: one(access), Reply: ReplyShort, Handler: cmdBitPos},
 		{Name: "bitop", Summary: "Combines strings bit by bit and stores the result",
 			Since: "2.6.0", Arity: -4, Flags: Write | DenyOOM,
-			KeySpecs: []KeySpec{Key(2, KeyOW|KeyUpdate), Keys(3, -1, 1, access)}, Handler: cmdBitOp},
+			KeySpecs: []KeySpec{Key(2, KeyOW|KeyUpdate), Keys(3, -1, 1, access)},
+			Reply:    ReplyShort, Effects: EffectsOneValue, Handler: cmdBitOp},
 		{Name: "bitfield", Summary: "Reads and changes integers of any width within a string",
-			Since: "3.2.0", Arity: -2, Flags: Write | DenyOOM, KeySpecs: field, GetKeys: bitFieldKeys, Handler: cmdBitField},
+			Since: "3.2.0", Arity: -2, Flags: Write | DenyOOM, KeySpecs: field, GetKeys: bitFieldKeys,
+			Reply: ReplyShort, Effects: EffectsArguments, Handler: cmdBitField},
 		{Name: "bitfield_ro", Summary: "Reads integers of any width within a string",
-			Since: "6.0.0", Arity: -2, Flags: ReadOnly | Fast, KeySpecs: one(access), Handler: cmdBitFieldRO},
+			Since: "6.0.0", Arity: -2, Flags: ReadOnly | Fast, KeySpecs: one(access), Reply: ReplyShort, Handler: cmdBitFieldRO},
 	}
 	for _, r := range rows {
 		r.Group, r.Categories = "bitmap", CatBitmap

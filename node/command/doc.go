@@ -14,6 +14,10 @@
 // The table is the only source of this metadata. ACLs, routing, client-side caching and the importer all take a
 // request's keys from AppendKeys, so a handler must touch no others. TestHandlersTouchOnlyTheirKeys checks every row.
 //
+// A row also has what the engine must know before the command runs: the bounds of its reply and effects (facts.go), and
+// the flags that clients are not told. To treat a command specially, add such a fact instead of testing its name.
+// TestRowsStateTheirFacts in package node refuses a write that leaves out a bound.
+//
 // # Execution
 //
 // Handlers run one at a time. A handler gets everything that it may use in a Ctx, and writes exactly one

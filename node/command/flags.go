@@ -1,7 +1,7 @@
 package command
 
 // Flags say how a command behaves, as in Redis's COMMAND INFO.
-type Flags uint32
+type Flags uint64
 
 // The flags, in the order COMMAND INFO lists them.
 const (
@@ -35,6 +35,49 @@ const (
 	Aside       // needs no data, and is answered while another command takes its time
 	Listening   // may be sent by who listens to channels in RESP2, and could not tell other replies from messages
 	Alive       // tells whether the node is of use: refused until it has met a primary, and never after
+
+	// Scheduling and flow control.
+
+	Brief        // takes next to no time, although Redis does not flag it as Fast
+	SkipBudget   // never waits for reply memory: it sets up a connection or helps in a shortage, and answers a few kilobytes at most
+	GrowsSession // adds watched keys or subscriptions to its session's memory
+	Expands      // afterwards, a key may name a value that is larger by more than the arguments
+	NoCount      // returns stream entries, but has no option COUNT
+	FewByDefault // returns few stream entries unless COUNT says otherwise
+	BlockOption  // is Blocking only with the option BLOCK
+
+	// Where it runs.
+
+	ShowsData     // depends on keys or function libraries although it is not ReadOnly, so it can be stale
+	NeedsShard    // is about the shard's data or scripts although it neither reads nor writes keys, so it belongs on the primary
+	NeedsHandover // is held during a planned failover, because a primary logs it and a replica does not
+	NeedsOneView  // is held while the nodes may disagree about the topology
+
+	// Sessions, and their resumption after a failover.
+
+	OpensQueue    // begins a transaction
+	SendsScript   // its first argument is the source of the script that it runs
+	LoadsScript   // its last argument is the source of a script that it caches and logs
+	ChangesPushes // changes what is pushed to the client, which a rollback cannot undo
+	SecretReply   // its reply must not be logged, as if it were Admin
+	Repeatable    // may run twice although it is Admin
+
+	// Imports and live restores.
+
+	DuringImport // a write that is allowed while an import or an export's stop refuses all others
+	NoImport     // a write that no import may apply
+	Propagated   // not a write, but Redis sends it to its replicas, so an import applies it
+	OtherDB      // also writes its key in another database
+
+	// Auditing and statistics. An Admin command is audited unless it is Polled.
+
+	Audited      // audited although it is not Admin: it drops all data or changes every client's code
+	Polled       // only its denial is audited: monitoring sends it all day, or it carries data as a write does
+	SkipActivity // does not count as use of the node, because agents probe with it
+
+	// Dialects.
+
+	KeepsArrays // in Valkey's dialect, its reply has the same form in RESP3 as in RESP2
 )
 
 var flagNames = [...]string{

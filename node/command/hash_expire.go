@@ -26,11 +26,12 @@ const (
 func hashExpireRows() []*Command {
 	set := func(name, how string, form expireForm) *Command {
 		return &Command{Name: name, Summary: "Sets the expiry of fields of a hash " + how, Since: "7.4.0", Arity: -6,
-			Flags: Write | Fast, KeySpecs: one(KeyRW | KeyUpdate), Level: AtLevel(level.Imports), Handler: func(c *Ctx) { expireFields(c, form) }}
+			Flags: Write | Fast, KeySpecs: one(KeyRW | KeyUpdate), Level: AtLevel(level.Imports),
+			Reply: ReplyShort, Effects: EffectsArguments, Handler: func(c *Ctx) { expireFields(c, form) }}
 	}
-	get := func(name, how string, form expireForm, tips ...string) *Command {
+	get := func(name, how string, form expireForm, reply ReplyKind, tips ...string) *Command {
 		return &Command{Name: name, Summary: "Returns the expiry of fields of a hash " + how, Since: "7.4.0", Arity: -5,
-			Flags: ReadOnly | Fast, KeySpecs: one(KeyRO | KeyAccess), Tips: tips, Handler: func(c *Ctx) { fieldExpiries(c, form) }}
+			Flags: ReadOnly | Fast, KeySpecs: one(KeyRO | KeyAccess), Tips: tips, Reply: reply, Handler: func(c *Ctx) { fieldExpiries(c, form) }}
 	}
 	getEx := one(KeyRW | KeyAccess | KeyUpdate)
 	getEx[0].Notes = "RW and UPDATE because it changes the TTL"
@@ -39,18 +40,22 @@ func hashExpireRows() []*Command {
 		set("hpexpire", "in milliseconds from now", expirePX),
 		set("hexpireat", "to a Unix time in seconds", expireEXAT),
 		set("hpexpireat", "to a Unix time in milliseconds", expirePXAT),
-		get("httl", "in seconds from now", expireEX, TipNondeterministic),
-		get("hpttl", "in milliseconds from now", expirePX, TipNondeterministic),
-		get("hexpiretime", "as Unix time in seconds", expireEXAT),
-		get("hpexpiretime", "as Unix time in milliseconds", expirePXAT),
+		get("httl", "in seconds from now", expireEX, ReplyShort, TipNondeterministic),
+		get("hpttl", "in milliseconds from now", expirePX, ReplyShort, TipNondeterministic),
+		get("hexpiretime", "as Unix time in seconds", expireEXAT, ReplyUnbounded),
+		get("hpexpiretime", "as Unix time in milliseconds", expirePXAT, ReplyUnbounded),
 		{Name: "hpersist", Summary: "Removes the expiry of fields of a hash",
-			Since: "7.4.0", Arity: -5, Flags: Write | Fast, KeySpecs: one(KeyRW | KeyUpdate), Handler: cmdHPersist},
+			Since: "7.4.0", Arity: -5, Flags: Write | Fast, KeySpecs: one(KeyRW | KeyUpdate),
+			Reply: ReplyShort, Effects: EffectsArguments, Handler: cmdHPersist},
 		{Name: "hgetex", Summary: "Returns fields of a hash and changes their expiry",
-			Since: "8.0.0", Arity: -5, Flags: Write | Fast, KeySpecs: getEx, Level: fieldExpiryLevel, Handler: cmdHGetEx},
+			Since: "8.0.0", Arity: -5, Flags: Write | Fast, KeySpecs: getEx, Level: fieldExpiryLevel,
+			Reply: ReplyRepeated, Effects: EffectsArguments, Handler: cmdHGetEx},
 		{Name: "hsetex", Summary: "Sets fields of a hash with an expiry",
-			Since: "8.0.0", Arity: -6, Flags: Write | DenyOOM | Fast, KeySpecs: one(KeyRW | KeyUpdate), Level: fieldExpiryLevel, Handler: cmdHSetEx},
+			Since: "8.0.0", Arity: -6, Flags: Write | DenyOOM | Fast, KeySpecs: one(KeyRW | KeyUpdate), Level: fieldExpiryLevel,
+			Reply: ReplyShort, Effects: EffectsArguments, Handler: cmdHSetEx},
 		{Name: "hgetdel", Summary: "Returns fields of a hash and deletes them",
-			Since: "8.0.0", Arity: -5, Flags: Write | Fast, KeySpecs: one(KeyRW | KeyAccess | KeyDelete), Handler: cmdHGetDel},
+			Since: "8.0.0", Arity: -5, Flags: Write | Fast, KeySpecs: one(KeyRW | KeyAccess | KeyDelete),
+			Reply: ReplyValues, Effects: EffectsArguments, Handler: cmdHGetDel},
 	}
 }
 

@@ -19,14 +19,18 @@ func hyperloglogRows() []*Command {
 	count.Notes = "RW because it may change the internal representation of the key, and propagate to replicas"
 	rows := []*Command{
 		{Name: "pfadd", Summary: "Adds elements to a HyperLogLog",
-			Since: "2.8.9", Arity: -2, Flags: Write | DenyOOM | Fast, KeySpecs: one(KeyRW | KeyInsert), Handler: cmdPFAdd},
+			Since: "2.8.9", Arity: -2, Flags: Write | DenyOOM | Fast, KeySpecs: one(KeyRW | KeyInsert),
+			Reply: ReplyShort, Effects: EffectsArguments, Handler: cmdPFAdd},
+		// Propagated: it keeps its result in the key.
 		{Name: "pfcount", Summary: "Estimates how many different elements HyperLogLogs have together",
-			Since: "2.8.9", Arity: -2, Flags: ReadOnly | MayReplicate, KeySpecs: []KeySpec{count}, Handler: cmdPFCount},
+			Since: "2.8.9", Arity: -2, Flags: ReadOnly | MayReplicate | Propagated, KeySpecs: []KeySpec{count}, Reply: ReplyShort, Handler: cmdPFCount},
 		{Name: "pfmerge", Summary: "Makes a HyperLogLog the union of itself and others",
 			Since: "2.8.9", Arity: -2, Flags: Write | DenyOOM,
-			KeySpecs: []KeySpec{Key(1, KeyRW|KeyAccess|KeyInsert), Keys(2, -1, 1, access)}, Handler: cmdPFMerge},
+			KeySpecs: []KeySpec{Key(1, KeyRW|KeyAccess|KeyInsert), Keys(2, -1, 1, access)},
+			Reply:    ReplyShort, Effects: EffectsArguments, Handler: cmdPFMerge},
 		{Name: "pfdebug", Summary: "Looks into the representation of a HyperLogLog",
-			Since: "2.8.9", Arity: 3, Flags: Write | DenyOOM | Admin, KeySpecs: []KeySpec{Key(2, KeyRW|KeyAccess)}, Handler: cmdPFDebug},
+			Since: "2.8.9", Arity: 3, Flags: Write | DenyOOM | Admin, KeySpecs: []KeySpec{Key(2, KeyRW|KeyAccess)},
+			Reply: ReplyUnbounded, Effects: EffectsArguments, Handler: cmdPFDebug},
 		{Name: "pfselftest", Summary: "Checks that HyperLogLogs work on this machine",
 			Since: "2.8.9", Arity: 1, Flags: Admin, Handler: cmdPFSelfTest},
 	}

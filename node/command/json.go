@@ -40,20 +40,22 @@ func errJSONExpected(kind jsondoc.Kind) Error {
 
 func jsonRows() []*Command {
 	row := func(name, since string, arity int, flags Flags, run func(*Ctx) error, summary string) *Command {
-		cmd := &Command{Name: name, Summary: summary, Group: "json", Since: since, Arity: arity, Flags: flags, Categories: CatJSON,
+		return &Command{Name: name, Summary: summary, Group: "json", Since: since, Arity: arity, Flags: flags, Categories: CatJSON,
 			KeySpecs: one(KeyRO | KeyAccess), Handler: jsonHandler(run)}
-		if flags&Write != 0 {
-			cmd.KeySpecs, cmd.Level = one(KeyRW|KeyAccess|KeyUpdate), AtLevel(level.JSON)
-		}
+	}
+	write := func(name, since string, arity int, flags Flags, reply ReplyKind, run func(*Ctx) error, summary string) *Command {
+		cmd := row(name, since, arity, flags, run, summary)
+		cmd.KeySpecs, cmd.Level = one(KeyRW|KeyAccess|KeyUpdate), AtLevel(level.JSON)
+		cmd.Reply, cmd.Effects = reply, EffectsOneValue // it may log the whole document
 		return cmd
 	}
 	const grows = Write | DenyOOM
-	set := row("json.set", "1.0.0", -4, grows, jsonSet, "Sets a JSON document or values in it")
+	set := write("json.set", "1.0.0", -4, grows, ReplyShort, jsonSet, "Sets a JSON document or values in it")
 	set.KeySpecs, set.Prepare = one(KeyRW|KeyUpdate), prepareJSON
-	merge := row("json.merge", "2.6.0", -4, grows, jsonMerge, "Applies a merge patch to JSON values")
+	merge := write("json.merge", "2.6.0", -4, grows, ReplyShort, jsonMerge, "Applies a merge patch to JSON values")
 	merge.KeySpecs, merge.Prepare = one(KeyRW|KeyUpdate), prepareJSON
-	mset := row("json.mset", "2.6.0", -4, grows, jsonMSet, "Sets values in several JSON documents")
-	mset.KeySpecs = []KeySpec{Keys(1, -1, 3, KeyRW|KeyUpdate)}
+	mset := write("json.mset", "2.6.0", -4, grows, ReplyShort, jsonMSet, "Sets values in several JSON documents")
+	mset.KeySpecs, mset.Effects = []KeySpec{Keys(1, -1, 3, KeyRW|KeyUpdate)}, EffectsValues
 	mget := row("json.mget", "1.0.0", -3, ReadOnly, jsonMGet, "Returns a path's values from several JSON documents")
 	mget.KeySpecs = []KeySpec{Keys(1, -2, 1, KeyRO|KeyAccess)}
 	memory := row("memory", "1.0.0", -3, ReadOnly, jsonDebugMemory, "Returns the memory that JSON values use")
@@ -69,19 +71,19 @@ func jsonRows() []*Command {
 		row("json.get", "1.0.0", -2, ReadOnly, jsonGet, "Returns JSON values as text"),
 		row("json.resp", "1.0.0", -2, ReadOnly, jsonResp, "Returns JSON values as RESP"),
 		row("json.type", "1.0.0", -2, ReadOnly, jsonType, "Returns the types of JSON values"),
-		row("json.del", "1.0.0", -2, Write, jsonDel, "Deletes JSON values"),
-		row("json.forget", "1.0.0", -2, Write, jsonDel, "Deletes JSON values"),
-		row("json.clear", "2.0.0", -2, Write, jsonClear, "Empties JSON arrays and objects, and sets numbers to 0"),
-		row("json.toggle", "2.0.0", -2, Write, jsonToggle, "Negates JSON booleans"),
-		row("json.numincrby", "1.0.0", 4, Write, jsonAdd.run, "Adds to JSON numbers"),
-		row("json.nummultby", "1.0.0", 4, Write, jsonMultiply.run, "Multiplies JSON numbers"),
-		row("json.numpowby", "2.0.0", 4, Write, jsonPower.run, "Raises JSON numbers to a power"),
-		row("json.strappend", "1.0.0", -3, grows, jsonStrAppend, "Appends to JSON strings"),
+		write("json.del", "1.0.0", -2, Write, ReplyShort, jsonDel, "Deletes JSON values"),
+		write("json.forget", "1.0.0", -2, Write, ReplyShort, jsonDel, "Deletes JSON values"),
+		write("json.clear", "2.0.0", -2, Write, ReplyShort, jsonClear, "Empties JSON arrays and objects, and sets numbers to 0"),
+		write("json.toggle", "2.0.0", -2, Write, ReplyValues, jsonToggle, "Negates JSON booleans"),
+		write("json.numincrby", "1.0.0", 4, Write, ReplyValues, jsonAdd.run, "Adds to JSON numbers"),
+		write("json.nummultby", "1.0.0", 4, Write, ReplyValues, jsonMultiply.run, "Multiplies JSON numbers"),
+		write("json.numpowby", "2.0.0", 4, Write, ReplyValues, jsonPower.run, "Raises JSON numbers to a power"),
+		write("json.strappend", "1.0.0", -3, grows, ReplyValues, jsonStrAppend, "Appends to JSON strings"),
 		row("json.strlen", "1.0.0", -2, ReadOnly, jsonStrLen.run, "Returns the lengths of JSON strings"),
-		row("json.arrappend", "1.0.0", -3, grows, jsonArrAppend, "Appends to JSON arrays"),
-		row("json.arrinsert", "1.0.0", -5, grows, jsonArrInsert, "Inserts into JSON arrays"),
-		row("json.arrpop", "1.0.0", -2, Write, jsonArrPop, "Removes and returns an element of JSON arrays"),
-		row("json.arrtrim", "1.0.0", 5, Write, jsonArrTrim, "Trims JSON arrays to a range"),
+		write("json.arrappend", "1.0.0", -3, grows, ReplyValues, jsonArrAppend, "Appends to JSON arrays"),
+		write("json.arrinsert", "1.0.0", -5, grows, ReplyValues, jsonArrInsert, "Inserts into JSON arrays"),
+		write("json.arrpop", "1.0.0", -2, Write, ReplyValues, jsonArrPop, "Removes and returns an element of JSON arrays"),
+		write("json.arrtrim", "1.0.0", 5, Write, ReplyValues, jsonArrTrim, "Trims JSON arrays to a range"),
 		row("json.arrindex", "1.0.0", -4, ReadOnly, jsonArrIndex, "Finds a value in JSON arrays"),
 		row("json.arrlen", "1.0.0", -2, ReadOnly, jsonArrLen.run, "Returns the lengths of JSON arrays"),
 		row("json.objkeys", "1.0.0", -2, ReadOnly, jsonObjKeys.run, "Returns the names in JSON objects"),

@@ -167,3 +167,6 @@ func (c *Ctx) rank(i int) (int64, bool) {
 	}
 	return n, ok
 }
+
+// movesFirst is Command.TakesFirst of LMOVE and BLMOVE.
+func movesFirst(args [][]byte) bool { return EqualFold(args[3], "LEFT") }

@@ -10,7 +10,7 @@ import "github.com/redoubtdb/redoubt/internal/storage/level"
 func nextLevelRows() []*Command {
 	row := func(name, summary string, handler func(*Ctx)) *Command {
 		return &Command{Name: name, Summary: summary, Group: "string", Since: "7.2.0", Arity: 3, Flags: Write | DenyOOM | Fast,
-			Categories: CatString, KeySpecs: one(KeyOW | KeyUpdate), Handler: handler}
+			Categories: CatString, KeySpecs: one(KeyOW | KeyUpdate), Reply: ReplyShort, Effects: EffectsArguments, Handler: handler}
 	}
 	return []*Command{
 		row("nextlevel.set", "Sets a string; below the next level it is logged as SET.", func(c *Ctx) {

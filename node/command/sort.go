@@ -24,7 +24,8 @@ func sortRows() []*Command {
 	return []*Command{
 		{Name: "sort", Group: "generic", Summary: "Sorts the elements of a list, set or sorted set, and may store the result",
 			Since: "1.0.0", Arity: -2, Flags: Write | DenyOOM, Categories: CatSet | CatSortedSet | CatList | CatDangerous,
-			KeySpecs: []KeySpec{Key(1, access), patterns, store}, Keyspace: true, GetKeys: sortKeys, Handler: cmdSort},
+			KeySpecs: []KeySpec{Key(1, access), patterns, store}, Keyspace: true, GetKeys: sortKeys,
+			Reply: ReplyUnbounded, Effects: EffectsUnbounded, Handler: cmdSort},
 		{Name: "sort_ro", Group: "generic", Summary: "Sorts the elements of a list, set or sorted set",
 			Since: "7.0.0", Arity: -2, Flags: ReadOnly, Categories: CatSet | CatSortedSet | CatList | CatDangerous,
 			KeySpecs: []KeySpec{Key(1, access), patterns}, Keyspace: true, GetKeys: sortROKeys, Handler: cmdSortRO},

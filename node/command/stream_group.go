@@ -5,7 +5,7 @@ import "github.com/redoubtdb/redoubt/node/keyspace"
 func xgroupRow() *Command {
 	sub := func(name, summary, since string, arity int, flags Flags, does KeyFlags, h func(*Ctx)) *Command {
 		return &Command{Name: name, Summary: summary, Since: since, Arity: arity, Flags: Write | flags, Categories: CatStream,
-			KeySpecs: []KeySpec{Key(2, KeyRW|does)}, Handler: h}
+			KeySpecs: []KeySpec{Key(2, KeyRW|does)}, Reply: ReplyShort, Effects: EffectsArguments, Handler: h}
 	}
 	return &Command{Name: "xgroup", Summary: "Manages the consumer groups of a stream", Since: "5.0.0", Arity: -2, Sub: []*Command{
 		sub("create", "Creates a consumer group", "5.0.0", -5, DenyOOM, KeyInsert, cmdXGroupCreate),

@@ -222,3 +222,13 @@ func (r *streamRead) answerKey(c *Ctx, i int) {
 	}
 	c.Out.Bulk(r.keys[i])
 }
+
+// readsNewEntries is Command.Unrepeatable of XREAD. With the ID $, a second run would miss the entries added since the first.
+func readsNewEntries(args [][]byte) bool {
+	for _, a := range args {
+		if string(a) == "$" {
+			return true
+		}
+	}
+	return false
+}

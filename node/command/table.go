@@ -8,9 +8,9 @@ import (
 )
 
 // Command is a row of the command table: everything the server knows about a
-// command before it runs it. The facts are Redis's own; what follows from
-// them (First, Last, Step, MovableKeys and the categories that flags imply) is
-// filled in by NewTable and not written in rows.
+// command before it runs it. What COMMAND shows of it is as in Redis. What follows
+// from the other facts (First, Last, Step, MovableKeys and the categories that flags
+// imply) is filled in by NewTable and not written in rows.
 type Command struct {
 	Name       string    // lower case; of a subcommand without its container's
 	Summary    string    // one line for people
@@ -22,6 +22,13 @@ type Command struct {
 	KeySpecs   []KeySpec // where the keys are
 	Channels   *Channels // where the channels are; nil: there are none
 	Tips       []string  // hints for cluster-aware clients
+
+	// Reply and Effects bound what the command produces. Every write states both.
+	Reply   ReplyKind
+	Effects EffectsKind
+
+	// TakesFirst reports whether a ReplyEnd or ReplyPop has the first element, rather than the last; nil: never.
+	TakesFirst func(args [][]byte) bool
 
 	// Sub are the subcommands of a container. A container without a Handler
 	// needs one; one with a Handler (COMMAND) may be called alone.
@@ -39,6 +46,19 @@ type Command struct {
 
 	// Secret tells which arguments must not be shown to people; nil: none.
 	Secret func(args [][]byte) func(i int) bool
+
+	// AuditSecret replaces Secret in the audit log, which has to tell who was allowed what; nil: it does not.
+	AuditSecret func(args [][]byte) func(i int) bool
+
+	// SkipAudit reports whether a request that has succeeded is left out of the audit log; nil: never.
+	SkipAudit func(args [][]byte) bool
+
+	// Credentials returns what a request logs in with, or false if it does not. nil: the command is no login.
+	Credentials func(args [][]byte) (name, password []byte, ok bool)
+
+	// Unrepeatable reports whether a request that has logged nothing must still not run again after a failover.
+	// nil: the flags decide, see Repeatable.
+	Unrepeatable func(args [][]byte) bool
 
 	// Level returns the level that all nodes must read for this request to be logged, or 0.
 	// It lets a transaction be refused before it runs; the handler checks for itself. nil: 0.

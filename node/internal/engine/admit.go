@@ -213,7 +213,7 @@ func checkCommand(s *Session, cmd *command.Command, args [][]byte) error {
 func checkPrimaryWrite(s *Session, cmd *command.Command, args [][]byte, size int64) error {
 	e := s.e
 	// An import and an export's stop both refuse all writes but their own.
-	if e.Importing() && !isAbout(cmd, "import") && !isAbout(cmd, "export") && !s.requeues(cmd) {
+	if e.Importing() && cmd.Flags&command.DuringImport == 0 && !s.requeues(cmd) {
 		return bulk.WriteRefusal(e.ks)
 	}
 

@@ -78,12 +78,5 @@ func (e *Engine) mustForward(s *Session, cmd *command.Command, flags command.Fla
 // involvesShard reports whether a command is about the shard's data, messages or scripts, rather
 // than about the connection or this node.
 func involvesShard(cmd *command.Command) bool {
-	if cmd.Flags&(command.Write|command.ReadOnly|command.MayReplicate|command.PubSub) != 0 {
-		return true
-	}
-	switch cmd.FullName() {
-	case "watch", "wait", "waitaof", "script|load", "script|exists", "script|show", "script|flush", "function|list", "function|dump":
-		return true
-	}
-	return false
+	return cmd.Flags&(command.Write|command.ReadOnly|command.MayReplicate|command.PubSub|command.NeedsShard) != 0
 }

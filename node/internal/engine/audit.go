@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"cmp"
 	"fmt"
-	"slices"
 	"strings"
 
 	"github.com/redoubtdb/redoubt/internal/telemetry/audit"
@@ -13,18 +12,8 @@ import (
 	"github.com/redoubtdb/redoubt/node/internal/engine/redact"
 )
 
-// Commands with the flag Admin are audited, so a new one is unless it is named here. Events are recorded
-// when a command has run, under the lock, and not when its effects are committed.
-var (
-	// alsoAudited drop all data or change everybody's code.
-	alsoAudited = strings.Fields(`flushall flushdb swapdb script|flush script|kill
-		function|load function|delete function|flush function|restore function|kill`)
-	// polled change nothing for others, and monitoring asks for them all day; or they carry data as a
-	// write does. Only their denial is audited.
-	polled = strings.Fields(`config|get client|list client|no-evict slowlog|get slowlog|len module|list snapshot|read
-		latency|latest latency|history latency|histogram latency|graph latency|doctor import|status import|apply import|read
-		export|status liverestore|status liverestore|watch liverestore|stage liverestore|apply`)
-)
+// Commands with the flag Admin or Audited are audited. If they are also Polled, only their denial is. Events are
+// recorded when a command has run, under the lock, and not when its effects are committed.
 
 // auditing is the audit log, and what goes there.
 type auditing struct {
@@ -36,8 +25,8 @@ func newAuditing(log *audit.Log, t *command.Table) auditing {
 	a := auditing{log: log, runs: make([]bool, t.Size()), denied: make([]bool, t.Size())}
 	for _, top := range t.All() {
 		for _, c := range append([]*command.Command{top}, top.Sub...) {
-			if log != nil && (c.Flags&command.Admin != 0 || slices.Contains(alsoAudited, c.FullName())) {
-				a.denied[c.Number()], a.runs[c.Number()] = true, !slices.Contains(polled, c.FullName())
+			if log != nil && c.Flags&(command.Admin|command.Audited) != 0 {
+				a.denied[c.Number()], a.runs[c.Number()] = true, c.Flags&command.Polled == 0
 			}
 		}
 	}
@@ -59,17 +48,12 @@ func (s *Session) auditRun(cmd *command.Command, args [][]byte, reply []byte) {
 	if text, failed := bytes.CutPrefix(reply, []byte("-")); failed {
 		code, _, _ := bytes.Cut(text, []byte(" "))
 		ev.Outcome, ev.Reason = audit.Failed, string(bytes.TrimSpace(code))
-	} else if isExportReview(cmd, args) {
+	} else if cmd.SkipAudit != nil && cmd.SkipAudit(args) {
 		return
 	} else {
 		ev.Command = append(ev.Command, redact.Args(args, auditSecrets(cmd, args), auditArgs, auditArgLen)[len(ev.Command):]...)
 	}
 	s.e.audit.log.Record(ev)
-}
-
-// isExportReview recognizes an exporter's periodic check that a replica's user still has its rights. It transfers no data.
-func isExportReview(cmd *command.Command, args [][]byte) bool {
-	return cmd.FullName() == "psync" && len(args) == 4 && command.EqualFold(args[3], "REVIEW")
 }
 
 // Bounds of what is recorded of a command.
@@ -80,13 +64,8 @@ const (
 
 // auditSecrets is secrets for the audit log, which has to tell who was allowed what.
 func auditSecrets(cmd *command.Command, args [][]byte) func(int) bool {
-	switch cmd.FullName() {
-	case "acl|setuser":
-		return func(i int) bool { return i > 2 && acl.MayHoldPassword(string(args[i])) }
-	case "acl|deluser", "acl|getuser":
-		return redact.None
-	case "function|load", "function|restore": // code is data
-		return command.SecretAfter(1)(args)
+	if cmd.AuditSecret != nil {
+		return cmd.AuditSecret(args)
 	}
 	return redact.Secrets(cmd, args)
 }

@@ -31,7 +31,7 @@ func (e *Engine) invokeAlone(s *Session, out *resp.Writer, cmd *command.Command,
 	}
 	e.scripts.cache.Trim()
 	e.madeByClient(s, as)
-	if e.admission.granted() && (e.readValues || e.replyKinds.hasValues(cmd, args)) {
+	if e.admission.granted() && (e.readValues || replyHasValues(cmd, args)) {
 		e.unit.Deadline = replyDeadline(s) // the reply may be the only copy of a value, see onlycopy.go
 	}
 	e.acting = nil
@@ -53,7 +53,7 @@ func (e *Engine) Call(s *Session, out *resp.Writer, cmd *command.Command, args [
 	if e.inExec && e.depth == 0 { // only these replies reach the client as they are
 		x.Referrer = around.Referrer
 	}
-	e.readValues = e.readValues || e.replyKinds.hasValues(cmd, args)
+	e.readValues = e.readValues || replyHasValues(cmd, args)
 	e.depth++
 	defer func() {
 		e.depth--
@@ -106,7 +106,7 @@ func (e *Engine) invoke(x *command.Ctx, s *Session, out *resp.Writer, cmd *comma
 	if e.Tracker.Active() {
 		e.Tracker.RecordRead(s.reader().tracking, cmd, args)
 	}
-	if cmd.Name != "quit" { // an agent's probe
+	if cmd.Flags&command.SkipActivity == 0 {
 		e.Activity.Note()
 	}
 	if e.uses != nil && !e.uses.Skip() {
@@ -143,9 +143,9 @@ func runOutermost(s *Session, x *command.Ctx) {
 	e, cmd, out := s.e, x.Cmd, x.Out
 	before, tx, room := len(out.B), s.tx, beginReply(s, out)
 	switch {
-	case e.growths.needSavepoint(s, cmd, x.Args):
+	case needSavepoint(s, cmd, x.Args):
 		e.undo.run(s, x, &room, replyReview{})
-	case e.replyKinds.mayExceed(s, cmd, x.Args, room.write):
+	case replyMayExceed(s, cmd, x.Args, room.write):
 		e.undo.run(s, x, &room, replyReview{left: replyReviews, end: int64(room.start) + room.write})
 	default:
 		cmd.Handler(x)

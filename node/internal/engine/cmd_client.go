@@ -12,32 +12,55 @@ import (
 )
 
 func clientRows() []*command.Command {
-	row := func(name, since string, arity int, flags command.Flags, h func(*command.Ctx), tips ...string) *command.Command {
-		return &command.Command{Name: name, Since: since, Arity: arity, Flags: flags, Categories: command.CatConnection, Tips: tips, Handler: h}
+	// Only the reply of CLIENT LIST can be large.
+	const plain, admin = Anywhere | command.SkipBudget, AdminAnywhere | command.SkipBudget
+	row := func(name, summary, since string, arity int, flags command.Flags, h func(*command.Ctx), tips ...string) *command.Command {
+		return &command.Command{Name: name, Summary: summary, Since: since, Arity: arity, Flags: flags, Categories: command.CatConnection, Tips: tips, Handler: h}
 	}
 	return []*command.Command{{
-		Name: "client", Group: "connection", Since: "2.4.0", Arity: -2,
+		Name: "client", Summary: "Commands about connections",
+		Group: "connection", Since: "2.4.0", Arity: -2,
 		Sub: []*command.Command{
-			row("id", "5.0.0", 2, Anywhere, func(x *command.Ctx) { x.Out.Int(SessionOf(x).id) }),
-			row("getname", "2.6.9", 2, Anywhere, clientGetName),
-			row("setname", "2.6.9", 3, Anywhere, clientSetName, "request_policy:all_nodes", "response_policy:all_succeeded"),
-			row("setinfo", "7.2.0", 4, Anywhere, clientSetInfo, "request_policy:all_nodes", "response_policy:all_succeeded"),
-			row("capa", "8.0.0", -3, Anywhere|command.AllowBusy, clientCapa),
-			row("getredir", "6.0.0", 2, Anywhere, func(x *command.Ctx) { x.Out.Int(SessionOf(x).tracking.Redirect()) }),
-			row("tracking", "6.0.0", -3, Anywhere, clientTracking),
-			row("caching", "6.0.0", 3, Anywhere, clientCaching),
-			row("trackinginfo", "6.2.0", 2, Anywhere, clientTrackingInfo),
-			row("info", "6.2.0", 2, Anywhere, clientInfo, "nondeterministic_output"),
-			row("list", "2.4.0", -2, AdminAnywhere, clientList, "nondeterministic_output"),
-			row("kill", "2.4.0", -3, AdminAnywhere, clientKill),
-			row("no-evict", "7.0.0", 3, AdminAnywhere, clientNoEvict),
-			row("no-touch", "7.2.0", 3, Anywhere, clientNoTouch),
-			row("fresh", "7.2.0", 3, Anywhere|command.NoMulti, clientFresh),
-			row("reply", "3.2.0", 3, Anywhere, clientReply),
-			row("unblock", "5.0.0", -3, AdminAnywhere, clientUnblock),
-			row("pause", "2.9.50", -3, AdminAnywhere, clientPause),
-			row("unpause", "6.2.0", 2, AdminAnywhere, clientUnpause),
-			row("help", "5.0.0", 2, command.Loading|command.Stale, func(x *command.Ctx) { x.Help(clientHelp...) }),
+			row("id", "Returns the number of the connection",
+				"5.0.0", 2, plain, func(x *command.Ctx) { x.Out.Int(SessionOf(x).id) }),
+			row("getname", "Returns the name of the connection",
+				"2.6.9", 2, plain, clientGetName),
+			row("setname", "Names the connection",
+				"2.6.9", 3, plain, clientSetName, "request_policy:all_nodes", "response_policy:all_succeeded"),
+			row("setinfo", "Names the client library and its version",
+				"7.2.0", 4, plain, clientSetInfo, "request_policy:all_nodes", "response_policy:all_succeeded"),
+			row("capa", "Declares a capability of the client",
+				"8.0.0", -3, plain|command.AllowBusy, clientCapa),
+			row("getredir", "Returns where invalidations of tracked keys go",
+				"6.0.0", 2, plain, func(x *command.Ctx) { x.Out.Int(SessionOf(x).tracking.Redirect()) }),
+			row("tracking", "Tells the connection when keys that it has read change",
+				"6.0.0", -3, plain|command.ChangesPushes, clientTracking),
+			row("caching", "Says whether the next command's keys are tracked",
+				"6.0.0", 3, plain, clientCaching),
+			row("trackinginfo", "Tells what the connection tracks",
+				"6.2.0", 2, plain, clientTrackingInfo),
+			row("info", "Describes the connection",
+				"6.2.0", 2, plain, clientInfo, "nondeterministic_output"),
+			row("list", "Describes all connections",
+				"2.4.0", -2, AdminAnywhere|command.Polled|command.Repeatable, clientList, "nondeterministic_output"),
+			row("kill", "Ends connections",
+				"2.4.0", -3, admin, clientKill),
+			row("no-evict", "Exempts the connection from eviction of clients",
+				"7.0.0", 3, admin|command.Polled|command.Repeatable, clientNoEvict),
+			row("no-touch", "Accepted: commands leave no trace of when a key was used",
+				"7.2.0", 3, plain, clientNoTouch),
+			row("fresh", "Has the connection's reads on a replica wait until they cannot be stale",
+				"7.2.0", 3, plain|command.NoMulti, clientFresh),
+			row("reply", "Turns the connection's replies off and on",
+				"3.2.0", 3, plain, clientReply),
+			row("unblock", "Ends the wait of a blocked connection",
+				"5.0.0", -3, admin, clientUnblock),
+			row("pause", "Holds back commands of all connections for a time",
+				"2.9.50", -3, admin, clientPause),
+			row("unpause", "Ends CLIENT PAUSE",
+				"6.2.0", 2, admin, clientUnpause),
+			row("help", "Explains the subcommands",
+				"5.0.0", 2, command.Loading|command.Stale|command.SkipBudget, func(x *command.Ctx) { x.Help(clientHelp...) }),
 		},
 	}}
 }

@@ -19,25 +19,45 @@ func functionRows() []*command.Command {
 			Index: 2, Find: command.FindKeyNum, First: 1, Step: 1}}
 	}
 	const change, grow = command.NoScript | command.Write, command.NoScript | command.Write | command.DenyOOM
+	code := command.SecretAfter(1) // code is data
 	everywhere := []string{"request_policy:all_shards", "response_policy:all_succeeded"}
 	rows := []*command.Command{
-		{Name: "fcall", Arity: -3, Flags: flags | command.MayReplicate, Handler: func(x *command.Ctx) { fcall(x, false) },
+		{Name: "fcall", Summary: "Calls a function of a library",
+			Arity: -3, Flags: flags | command.MayReplicate,
+			Effects: command.EffectsUnbounded, Handler: func(x *command.Ctx) { fcall(x, false) },
 			KeySpecs: keys(command.KeyRW|command.KeyAccess|command.KeyUpdate, "RW and UPDATE")},
-		{Name: "fcall_ro", Arity: -3, Flags: flags | command.ReadOnly, Handler: func(x *command.Ctx) { fcall(x, true) },
+		{Name: "fcall_ro", Summary: "Calls a function of a library that only reads",
+			Arity: -3, Flags: flags | command.ReadOnly,
+			Effects: command.EffectsUnbounded, Handler: func(x *command.Ctx) { fcall(x, true) },
 			KeySpecs: keys(command.KeyRO|command.KeyAccess, "RO and ACCESS")},
-		{Name: "function", Arity: -2, Sub: []*command.Command{
-			{Name: "load", Arity: -3, Flags: grow, Tips: everywhere, Level: command.AtLevel(level.Functions), Handler: changing(functionLoad)},
-			{Name: "delete", Arity: 3, Flags: change, Tips: everywhere, Level: command.AtLevel(level.Functions), Handler: changing(functionDelete)},
-			{Name: "flush", Arity: -2, Flags: change, Tips: everywhere, Level: command.AtLevel(level.Functions), Handler: changing(functionFlush)},
-			{Name: "restore", Arity: -3, Flags: grow, Tips: everywhere, Level: command.AtLevel(level.Functions), Handler: changing(functionRestore)},
-			{Name: "dump", Arity: 2, Flags: command.NoScript, Handler: functionDump},
-			{Name: "list", Arity: -2, Flags: command.NoScript, Tips: []string{"nondeterministic_output_order"}, Handler: functionList},
-			{Name: "stats", Arity: 2, Flags: command.NoScript | command.AllowBusy, Handler: functionStats,
-				Tips: []string{"nondeterministic_output", "request_policy:all_shards", "response_policy:special"}},
-			{Name: "kill", Arity: 2, Flags: command.NoScript | command.AllowBusy, Handler: func(x *command.Ctx) { killScript(x, true) },
-				Tips: []string{"request_policy:all_shards", "response_policy:one_succeeded"}},
-			{Name: "help", Arity: 2, Flags: command.Loading | command.Stale, Handler: func(x *command.Ctx) { x.Help(functionHelp...) }},
-		}},
+		{Name: "function", Summary: "Commands about libraries of Lua functions",
+			Arity: -2, Sub: []*command.Command{
+				{Name: "load", Summary: "Adds a library of functions",
+					Arity: -3, Flags: grow | command.Audited, Tips: everywhere, Level: command.AtLevel(level.Functions),
+					Reply: command.ReplyShort, Effects: command.EffectsArguments, AuditSecret: code, Handler: changing(functionLoad)},
+				{Name: "delete", Summary: "Removes a library",
+					Arity: 3, Flags: change | command.Audited, Tips: everywhere, Level: command.AtLevel(level.Functions),
+					Reply: command.ReplyShort, Effects: command.EffectsArguments, Handler: changing(functionDelete)},
+				{Name: "flush", Summary: "Removes all libraries",
+					Arity: -2, Flags: change | command.Audited, Tips: everywhere, Level: command.AtLevel(level.Functions),
+					Reply: command.ReplyShort, Effects: command.EffectsArguments, Handler: changing(functionFlush)},
+				{Name: "restore", Summary: "Adds the libraries that FUNCTION DUMP has returned",
+					Arity: -3, Flags: grow | command.Audited | command.Expands, Tips: everywhere, Level: command.AtLevel(level.Functions),
+					Reply: command.ReplyShort, Effects: command.EffectsArguments, AuditSecret: code, Handler: changing(functionRestore)},
+				{Name: "dump", Summary: "Returns all libraries in a form for FUNCTION RESTORE",
+					Arity: 2, Flags: command.NoScript | command.ShowsData | command.NeedsShard, Handler: functionDump},
+				{Name: "list", Summary: "Lists the libraries and their functions",
+					Arity: -2, Flags: command.NoScript | command.ShowsData | command.NeedsShard, Tips: []string{"nondeterministic_output_order"}, Handler: functionList},
+				{Name: "stats", Summary: "Tells which function runs, and how many there are",
+					Arity: 2, Flags: command.NoScript | command.AllowBusy, Handler: functionStats,
+					Tips: []string{"nondeterministic_output", "request_policy:all_shards", "response_policy:special"}},
+				{Name: "kill", Summary: "Ends a slow function that has not written",
+					Arity: 2, Flags: command.NoScript | command.AllowBusy | command.Audited,
+					Unrepeatable: command.Always, Handler: func(x *command.Ctx) { killScript(x, true) },
+					Tips: []string{"request_policy:all_shards", "response_policy:one_succeeded"}},
+				{Name: "help", Summary: "Explains the subcommands",
+					Arity: 2, Flags: command.Loading | command.Stale, Handler: func(x *command.Ctx) { x.Help(functionHelp...) }},
+			}},
 	}
 	for _, r := range rows {
 		r.Group, r.Since, r.Categories = "scripting", "7.0.0", command.CatScripting

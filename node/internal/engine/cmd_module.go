@@ -32,19 +32,25 @@ func moduleList(x *command.Ctx) {
 const errModuleOff command.Error = `ERR MODULE command not allowed. If the enable-module-command option is set to "local", you can run it from a local connection, otherwise you need to set this option in the configuration file, and then restart the server.`
 
 func moduleRows() []*command.Command {
-	refused := func(name, since string, arity int) *command.Command {
-		return &command.Command{Name: name, Since: since, Arity: arity, Flags: command.Admin | command.NoScript | command.NoAsyncLoading,
+	refused := func(name, summary, since string, arity int) *command.Command {
+		return &command.Command{Name: name, Summary: summary, Since: since, Arity: arity, Flags: command.Admin | command.NoScript | command.NoAsyncLoading,
 			Handler: func(x *command.Ctx) { x.Error(errModuleOff) }}
 	}
 	return []*command.Command{{
-		Name: "module", Group: "server", Since: "4.0.0", Arity: -2,
+		Name: "module", Summary: "Commands about modules",
+		Group: "server", Since: "4.0.0", Arity: -2,
 		Sub: []*command.Command{
-			{Name: "list", Since: "4.0.0", Arity: 2, Flags: command.Admin | command.NoScript, Tips: []string{"nondeterministic_output_order"},
+			{Name: "list", Summary: "Lists the built-in modules",
+				Since: "4.0.0", Arity: 2, Flags: command.Admin | command.NoScript | command.Polled, Tips: []string{"nondeterministic_output_order"},
 				Handler: moduleList},
-			refused("load", "4.0.0", -3),
-			refused("loadex", "7.0.0", -3),
-			refused("unload", "4.0.0", 3),
-			{Name: "help", Since: "5.0.0", Arity: 2, Flags: command.Loading | command.Stale,
+			refused("load", "Fails: no modules can be loaded",
+				"4.0.0", -3),
+			refused("loadex", "Fails: no modules can be loaded",
+				"7.0.0", -3),
+			refused("unload", "Fails: no modules can be loaded",
+				"4.0.0", 3),
+			{Name: "help", Summary: "Explains the subcommands",
+				Since: "5.0.0", Arity: 2, Flags: command.Loading | command.Stale,
 				Handler: func(x *command.Ctx) { x.Help(moduleHelp...) }},
 		},
 	}}

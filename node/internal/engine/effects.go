@@ -93,46 +93,15 @@ func sharesBytes(pushes []push.Item, b []byte) bool {
 	return false
 }
 
-// growth is what bounds a command's effects.
-type growth uint8
-
-const (
-	byArguments growth = iota
-	byValues           // of its keys
-	unbounded
-	byQueue // EXEC
-)
-
-// growths has the growth of each command, by its number.
-type growths []growth
-
-func newGrowths(t *command.Table) growths {
-	g := make(growths, t.Size())
-	for _, c := range t.All() {
-		switch c.Name {
-		case "exec":
-			g[c.Number()] = byQueue
-		case "sort", "ft.dropindex":
-			g[c.Number()] = unbounded
-		case "spop", "zpopmin", "zpopmax", "zmpop", "bzmpop", "zrangestore", "zremrangebylex", "json.mset", "xreadgroup", "xautoclaim":
-			g[c.Number()] = byValues
-		}
-		if c.Flags&command.RunScript != 0 {
-			g[c.Number()] = unbounded
-		}
-	}
-	return g
-}
-
 // needSavepoint reports whether a unit that consists of this request can be aborted.
-func (g growths) needSavepoint(s *Session, cmd *command.Command, args [][]byte) bool {
-	switch g[cmd.Number()] {
-	case byArguments:
+func needSavepoint(s *Session, cmd *command.Command, args [][]byte) bool {
+	switch cmd.Effects {
+	case command.EffectsUnstated, command.EffectsArguments, command.EffectsOneValue:
 		return false
-	case byValues:
+	case command.EffectsValues:
 		return !takesFew(cmd, args) && mayOutgrow(s.e, valueEffects*valuesMemory(s, cmd, args))
-	case byQueue:
-		return s.tx != nil && g.transactionNeedsSavepoint(s.e, s.tx)
+	case command.EffectsQueue:
+		return s.tx != nil && transactionNeedsSavepoint(s.e, s.tx)
 	}
 	return true
 }
@@ -144,7 +113,7 @@ func takesFew(cmd *command.Command, args [][]byte) bool {
 		return len(args) == 2
 	}
 	const firstOption, fewDigits = 4, 5
-	few := cmd.Name == "xautoclaim" // whose default is 100
+	few := cmd.Flags&command.FewByDefault != 0
 	for i := firstOption; i+1 < len(args) && !command.EqualFold(args[i], "STREAMS"); i++ {
 		if n := args[i+1]; command.EqualFold(args[i], "COUNT") {
 			few = len(n) > 0 && len(n) <= fewDigits && n[0] > '0' // 0 or less means all
@@ -153,13 +122,13 @@ func takesFew(cmd *command.Command, args [][]byte) bool {
 	return few
 }
 
-func (g growths) transactionNeedsSavepoint(e *Engine, tx *transaction) bool {
+func transactionNeedsSavepoint(e *Engine, tx *transaction) bool {
 	var values int64
 	for _, q := range tx.commands {
-		switch kind := g[q.cmd.Number()]; {
-		case kind == unbounded:
+		switch q.cmd.Effects {
+		case command.EffectsUnbounded:
 			return true
-		case kind == byValues, q.cmd.Flags&command.Write != 0 && logsOneValue(q.cmd):
+		case command.EffectsValues, command.EffectsOneValue:
 			values++
 		}
 	}
@@ -168,12 +137,6 @@ func (g growths) transactionNeedsSavepoint(e *Engine, tx *transaction) bool {
 		bound += values * valueEffects * (e.ks.MemoryUsed() + tx.memory)
 	}
 	return tx.flags&command.Write != 0 && mayOutgrow(e, bound)
-}
-
-// logsOneValue reports whether a write may log a string, member or document that is not among its
-// arguments. One of those always fits in an entry.
-func logsOneValue(cmd *command.Command) bool {
-	return cmd.Categories&command.CatJSON != 0 || cmd.Name == "bitop" || cmd.Name == "bzpopmin" || cmd.Name == "bzpopmax"
 }
 
 // mayOutgrow reports whether effects of at most so many bytes may exceed the limit.

@@ -21,7 +21,7 @@ func TestOrdinaryUnitsHaveNoSavepoint(t *testing.T) {
 	for _, request := range []string{"SET k v", "LPUSH l x", "ZPOPMIN z 10", "JSON.SET j $ 1", "XREADGROUP GROUP g c STREAMS x >", "EXEC"} {
 		args := bytes.Fields([]byte(request))
 		cmd, _ := e.table.Lookup(args)
-		if e.growths.needSavepoint(s, cmd, args) || e.replyKinds.mayExceed(s, cmd, args, 1<<20) {
+		if needSavepoint(s, cmd, args) || replyMayExceed(s, cmd, args, 1<<20) {
 			t.Errorf("%s has a savepoint", request)
 		}
 		s.tx.queue(cmd, cmd.Flags, args, 1<<20, RequestBounds{})

@@ -150,8 +150,6 @@ type Engine struct {
 	aborted    error // why the unit cannot finish; nil: it can
 	readValues bool  // a command of the transaction or script has returned stored values
 	undo       savepoint
-	growths    growths
-	replyKinds replyKinds
 }
 
 // published is how an engine stands, for those who do not wait for its lock: a command may
@@ -195,7 +193,6 @@ func New(cfg Config) *Engine {
 	}
 	e.offered = cfg.Table
 	e.audit = newAuditing(cfg.Audit, cfg.Table)
-	e.growths, e.replyKinds = newGrowths(cfg.Table), newReplyKinds(cfg.Table)
 	e.Limits.init()
 	e.Flow = newFlow(e)
 	e.Fresh = fresh.NewGate()

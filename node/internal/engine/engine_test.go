@@ -140,7 +140,7 @@ func TestNobodyIsAnsweredWithoutALease(t *testing.T) {
 
 // callRow is a command that runs others inside of its unit, and then goes on with what it had.
 func callRow(inside ...string) *command.Command {
-	return &command.Command{Name: "around", Group: "test", Since: "1.0.0", Arity: -2, Flags: command.Write, Handler: func(x *command.Ctx) {
+	return &command.Command{Name: "around", Group: "test", Since: "1.0.0", Arity: -2, Flags: command.Write, Reply: command.ReplyShort, Handler: func(x *command.Ctx) {
 		e, s := engine.Of(x), engine.SessionOf(x)
 		x.Out.Array(1 + len(inside))
 		for _, request := range inside {

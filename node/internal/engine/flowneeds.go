@@ -1,8 +1,6 @@
 package engine
 
 import (
-	"strings"
-
 	"github.com/redoubtdb/redoubt/internal/base/broken"
 	"github.com/redoubtdb/redoubt/node/command"
 	"github.com/redoubtdb/redoubt/node/internal/flow"
@@ -86,7 +84,7 @@ func (f *Flow) assess(s *Session, cmd *command.Command, args [][]byte, made int6
 
 // mayLog reports whether a request may now add to the log.
 func (s *Session) mayLog(cmd *command.Command, args [][]byte) bool {
-	logs := s.flagsOf(cmd, args)&(command.Write|command.MayReplicate) != 0 || cmd.FullName() == "script|load"
+	logs := s.flagsOf(cmd, args)&(command.Write|command.MayReplicate) != 0 || cmd.Flags&command.LoadsScript != 0
 	return logs && !s.queues(cmd)
 }
 
@@ -111,15 +109,14 @@ const (
 
 // estimate classifies a command's reply, if room bytes are left of the client's allowance.
 func (s *Session) estimate(cmd *command.Command, args [][]byte, room int64) replySize {
-	kinds := s.e.replyKinds
 	switch {
 	case room <= 0:
 		return mayBeLarge
-	case s.queues(cmd), neverWaits(cmd):
+	case s.queues(cmd), cmd.Flags&command.SkipBudget != 0:
 		return withinAllowance
-	case kinds.within(s, cmd, args, room):
+	case replyFits(s, cmd, args, room):
 		return withinAllowance
-	case !kinds.tight(cmd, args) && !s.hasHadLargeReplies(cmd, args):
+	case !boundIsTight(cmd, args) && !s.hasHadLargeReplies(cmd, args):
 		return probablySmall
 	}
 	return mayBeLarge
@@ -155,24 +152,10 @@ func (f *Flow) noteReply(s *Session, cmd *command.Command, args [][]byte, size i
 // noteSize remembers whether the last few replies were large. That predicts only replies without a useful bound, so
 // the others do not count.
 func (s *Session) noteSize(cmd *command.Command, size int) {
-	if (size <= lightReply && s.largeReplies == 0) || cmd == nil || s.e.replyKinds.alwaysTight(cmd) {
+	if (size <= lightReply && s.largeReplies == 0) || cmd == nil || boundIsAlwaysTight(cmd) {
 		return
 	}
 	s.largeReplies = s.largeReplies.after(size)
-}
-
-// neverWaits reports whether a command sets up a connection, or lets an operator see and end a shortage. Its reply
-// has no bound that we could compute, but is a few kilobytes at most.
-func neverWaits(cmd *command.Command) bool {
-	name := cmd.FullName()
-	switch name {
-	case "info", "role", "time", "lastsave", "wait", "waitaof", "config|set",
-		"cluster|slots", "cluster|shards", "cluster|info", "script|load", "script|exists":
-		return true
-	case "client|list", "ping":
-		return false
-	}
-	return cmd.Flags&(command.NoAuth|command.Listening) != 0 || strings.HasPrefix(name, "client|")
 }
 
 // pushesTooMuch reports whether a command may send messages that need room like a large reply.
@@ -200,9 +183,5 @@ func (f *Flow) growsState(s *Session, cmd *command.Command) bool {
 	if s.memory == nil || !f.Memory.Tight() || s.memory.Overdrawn() || s.Memory() <= f.Memory.Allowance() {
 		return false
 	}
-	switch cmd.Name {
-	case "watch", "subscribe", "psubscribe", "ssubscribe":
-		return true
-	}
-	return s.queues(cmd)
+	return cmd.Flags&command.GrowsSession != 0 || s.queues(cmd)
 }

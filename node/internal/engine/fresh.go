@@ -108,8 +108,7 @@ func readsData(cmd *command.Command) bool {
 	if cmd.Flags&(command.ReadOnly|command.RunScript) != 0 {
 		return cmd.Keyspace || len(cmd.KeySpecs) > 0
 	}
-	name := cmd.FullName()
-	return name == "watch" || name == "function|list" || name == "function|dump"
+	return cmd.Flags&command.ShowsData != 0
 }
 
 // expiryLag is command.Ctx.ExpiryLag for the client. Fresh reads go by the time of the last entry, so

@@ -29,7 +29,7 @@ func (s *Session) IsBlockingPop(args [][]byte) bool {
 	if err != nil || cmd.Flags&pop != pop || s.queues(cmd) {
 		return false
 	}
-	return cmd.FullName() != "xreadgroup" || slices.ContainsFunc(args, func(a []byte) bool { return command.EqualFold(a, "BLOCK") })
+	return cmd.Flags&command.BlockOption == 0 || slices.ContainsFunc(args, func(a []byte) bool { return command.EqualFold(a, "BLOCK") })
 }
 
 // MayWrite reports whether the client's next request can change data, or send a message.

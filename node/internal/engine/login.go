@@ -17,18 +17,24 @@ const (
 
 // credentials are what a request logs in with; false: it is no login.
 func credentials(cmd *command.Command, args [][]byte) (name, password []byte, ok bool) {
-	switch cmd.FullName() {
-	case "auth":
-		if len(args) == 2 {
-			return []byte(acl.Default), args[1], true
-		}
-		return args[1], args[2], len(args) == 3
-	case "hello":
-		for i := 2; i+2 < len(args); i += 2 {
-			if command.EqualFold(args[i], "AUTH") {
-				name, password, ok = args[i+1], args[i+2], true
-				i++
-			}
+	if cmd.Credentials == nil {
+		return nil, nil, false
+	}
+	return cmd.Credentials(args)
+}
+
+func authCredentials(args [][]byte) (name, password []byte, ok bool) {
+	if len(args) == 2 {
+		return []byte(acl.Default), args[1], true
+	}
+	return args[1], args[2], len(args) == 3
+}
+
+func helloCredentials(args [][]byte) (name, password []byte, ok bool) {
+	for i := 2; i+2 < len(args); i += 2 {
+		if command.EqualFold(args[i], "AUTH") {
+			name, password, ok = args[i+1], args[i+2], true
+			i++
 		}
 	}
 	return name, password, ok

@@ -14,7 +14,8 @@ import (
 
 func monitorRows() []*command.Command {
 	return []*command.Command{{
-		Name: "monitor", Group: "server", Since: "1.0.0", Arity: 1, Flags: AdminAnywhere, Handler: monitorCommand,
+		Name: "monitor", Summary: "Shows the connection every command that is executed",
+		Group: "server", Since: "1.0.0", Arity: 1, Flags: AdminAnywhere, Handler: monitorCommand,
 	}}
 }
 

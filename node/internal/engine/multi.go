@@ -86,11 +86,22 @@ func transactionRows() []*command.Command {
 	const flags = command.NoScript | command.Loading | command.Stale | command.Fast | command.AllowBusy
 	const now = flags | command.InMulti
 	return []*command.Command{
-		{Name: "multi", Group: "transactions", Since: "1.2.0", Arity: 1, Flags: now, Categories: command.CatTransaction, Handler: multi},
-		{Name: "exec", Group: "transactions", Since: "1.2.0", Arity: 1, Flags: command.NoScript | command.Loading | command.Stale | command.SkipSlowlog | command.InMulti | command.RunQueue, Categories: command.CatTransaction, Handler: exec},
-		{Name: "discard", Group: "transactions", Since: "2.0.0", Arity: 1, Flags: now, Categories: command.CatTransaction, Handler: discard},
-		{Name: "watch", Group: "transactions", Since: "2.2.0", Arity: -2, Flags: now, Categories: command.CatTransaction, KeySpecs: []command.KeySpec{command.Keys(1, -1, 1, command.KeyRO)}, Handler: watch},
-		{Name: "unwatch", Group: "transactions", Since: "2.2.0", Arity: 1, Flags: flags, Categories: command.CatTransaction, Handler: unwatch},
+		{Name: "multi", Summary: "Begins a transaction",
+			Group: "transactions", Since: "1.2.0", Arity: 1, Flags: now | command.OpensQueue, Categories: command.CatTransaction,
+			Reply: command.ReplyShort, Handler: multi},
+		{Name: "exec", Summary: "Executes the queued commands of a transaction",
+			Group: "transactions", Since: "1.2.0", Arity: 1, Flags: command.NoScript | command.Loading | command.Stale | command.SkipSlowlog | command.InMulti | command.RunQueue,
+			Categories: command.CatTransaction, Reply: command.ReplyQueue, Effects: command.EffectsQueue, Handler: exec},
+		{Name: "discard", Summary: "Drops the queued commands of a transaction",
+			Group: "transactions", Since: "2.0.0", Arity: 1, Flags: now, Categories: command.CatTransaction,
+			Reply: command.ReplyShort, Handler: discard},
+		{Name: "watch", Summary: "Makes the next EXEC depend on keys not having changed",
+			Group: "transactions", Since: "2.2.0", Arity: -2, Flags: now | command.GrowsSession | command.ShowsData | command.NeedsShard,
+			Categories: command.CatTransaction, KeySpecs: []command.KeySpec{command.Keys(1, -1, 1, command.KeyRO)},
+			Reply: command.ReplyShort, Handler: watch},
+		{Name: "unwatch", Summary: "Forgets the watched keys",
+			Group: "transactions", Since: "2.2.0", Arity: 1, Flags: flags, Categories: command.CatTransaction,
+			Reply: command.ReplyShort, Handler: unwatch},
 	}
 }
 

@@ -18,10 +18,10 @@ import (
 // cover the election, the commit and the resumption.
 const clientPatience = 3 * time.Second
 
-// hasValues reports whether the reply to a request may have stored values. For transactions and scripts it is false:
+// replyHasValues reports whether the reply to a request may have stored values. For transactions and scripts it is false:
 // their commands decide.
-func (k replyKinds) hasValues(cmd *command.Command, args [][]byte) bool {
-	return cmd.Flags&(command.Write|command.ReadOnly) != 0 && k.of(cmd, args) != replyShort
+func replyHasValues(cmd *command.Command, args [][]byte) bool {
+	return cmd.Flags&(command.Write|command.ReadOnly) != 0 && replyKindOf(cmd, args) != command.ReplyShort
 }
 
 // mayPop reports whether a request would now run a unit that may get a deadline.
@@ -30,16 +30,16 @@ func (s *Session) mayPop(cmd *command.Command, args [][]byte) bool {
 		return false
 	}
 
-	kinds, tx := s.e.replyKinds, s.tx
+	tx := s.tx
 	switch {
 	case cmd.Flags&command.Write != 0:
-		return kinds.hasValues(cmd, args)
+		return replyHasValues(cmd, args)
 	case cmd.Flags&command.RunScript != 0:
 		return mayWriteByScript(s.flagsOf(cmd, args))
 	case tx == nil:
 		return false
 	}
-	reads := func(q queued) bool { return kinds.hasValues(q.cmd, q.args) || q.cmd.Flags&command.RunScript != 0 }
+	reads := func(q queued) bool { return replyHasValues(q.cmd, q.args) || q.cmd.Flags&command.RunScript != 0 }
 	return tx.scripts || tx.flags&command.Write != 0 && slices.ContainsFunc(tx.commands, reads)
 }
 

@@ -2,20 +2,8 @@ package engine
 
 import (
 	"bytes"
-	"strings"
 	"testing"
 )
-
-func TestNamedRepliesAreCommands(t *testing.T) {
-	e := New(Config{})
-	for _, names := range namedReplies {
-		for name := range strings.FieldsSeq(names) {
-			if cmd, _ := e.table.Lookup([][]byte{[]byte(name)}); cmd == nil {
-				t.Errorf("%s is not a command", name)
-			}
-		}
-	}
-}
 
 func TestSmallRepliesOfALongQueueNeedNoSavepoint(t *testing.T) {
 	e := New(Config{})
@@ -29,7 +17,7 @@ func TestSmallRepliesOfALongQueueNeedNoSavepoint(t *testing.T) {
 		"LRANGE q 0 -1": false, "LPOP q 2000": true,
 	} {
 		args := bytes.Fields([]byte(request))
-		if cmd, _ := e.table.Lookup(args); e.replyKinds.mayExceed(s, cmd, args, 1<<20) != want {
+		if cmd, _ := e.table.Lookup(args); replyMayExceed(s, cmd, args, 1<<20) != want {
 			t.Errorf("%s: want %v", request, want)
 		}
 	}
@@ -52,7 +40,7 @@ func TestPopIsBoundedByTheElementThatItTakes(t *testing.T) {
 		"LMOVE smallFirst largeFirst left LEFT": true, "BLMOVE smallFirst none RIGHT LEFT 0": false, "RPOPLPUSH largeFirst none": true,
 	} {
 		args := bytes.Fields([]byte(request))
-		if cmd, _ := e.table.Lookup(args); e.replyKinds.within(s, cmd, args, 10_000) != small {
+		if cmd, _ := e.table.Lookup(args); replyFits(s, cmd, args, 10_000) != small {
 			t.Errorf("%s: want %v", request, small)
 		}
 	}

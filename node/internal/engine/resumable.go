@@ -116,7 +116,7 @@ func (r *Resumable) Run(out *resp.Writer, args [][]byte, end, acked uint64) (Ran
 		r.request.blocked = true
 		r.Skip(len(out.B) - before)
 		return ran, Confirmation{}, nil
-	case r.inDoubt() && cmd != nil && cmd.Name == "multi" && s.tx == nil:
+	case r.inDoubt() && cmd != nil && cmd.Flags&command.OpensQueue != 0 && s.tx == nil:
 		// The client may have seen it succeed, and its commands must not run one by one.
 		return ran, Confirmation{}, Refusal(resume.ReplyChanged)
 	case !r.request.finished: // during a slow script
@@ -308,22 +308,16 @@ func (s *Session) wouldRun(cmd *command.Command, args [][]byte, is func(*command
 
 // mayRevealSecrets reports whether a reply may hold passwords or their hashes, which readers of the log must not get.
 func mayRevealSecrets(cmd *command.Command, _ [][]byte) bool {
-	return cmd.Flags&command.Admin != 0 || cmd.FullName() == "acl|genpass"
+	return cmd.Flags&(command.Admin|command.SecretReply) != 0
 }
 
 // unsafeToRepeat reports whether a command may have had an effect although its connection has no record of it.
 func unsafeToRepeat(cmd *command.Command, args [][]byte) bool {
-	switch cmd.FullName() {
-	case "config|get", "client|list", "client|no-evict", "slowlog|get", "slowlog|len", "role", "lastsave":
+	if cmd.Unrepeatable != nil {
+		return cmd.Unrepeatable(args)
+	}
+	if cmd.Flags&command.Repeatable != 0 {
 		return false
-	case "script|kill", "function|kill":
-		return true
-	case "xread": // it would miss the entries that were added since
-		for _, a := range args {
-			if string(a) == "$" {
-				return true
-			}
-		}
 	}
 	// Another session may write an index definition on the client's behalf.
 	return cmd.Flags&command.Admin != 0 || cmd.Categories&command.CatSearch != 0 && cmd.Flags&command.Write != 0

@@ -33,10 +33,10 @@ func (r *Resumable) mayHold(cmd *command.Command, args [][]byte) bool {
 		return false
 	}
 	room := int64(replyset.SmallReplies - r.journal.Unacked())
-	if e.replyKinds.of(cmd, args) == replyShort { // its bound grows with its arguments, but the reply is usually one number
+	if replyKindOf(cmd, args) == command.ReplyShort { // its bound grows with its arguments, but the reply is usually one number
 		return room <= 0
 	}
-	return !e.replyKinds.within(s, cmd, args, room)
+	return !replyFits(s, cmd, args, room)
 }
 
 func (rs *Resumables) logChange(c replyset.Change) { command.LogReplies(rs.env.unit, c) }

@@ -92,7 +92,7 @@ func (p *savepoint) releaseIfReplyFits(s *Session, out *resp.Writer, tx *transac
 		return
 	}
 	p.review.left--
-	if !out.Over && !s.e.replyKinds.restMayExceed(s, tx, next, p.review.end-int64(out.MaxLen())) {
+	if !out.Over && !restMayExceed(s, tx, next, p.review.end-int64(out.MaxLen())) {
 		p.open = false
 		p.commit(s.e)
 	}
@@ -199,8 +199,7 @@ func (p *savepoint) restoreSession(s *Session, tx *transaction) {
 	s.state = *was
 	s.e.Notifier.Restore(p.notify)
 	for _, q := range tx.commands {
-		const subscription = command.PubSub | command.Listening
-		if q.cmd.Flags&subscription == subscription || q.cmd.FullName() == "client|tracking" {
+		if q.cmd.Flags&command.ChangesPushes != 0 {
 			s.ending.setOver()
 		}
 	}

@@ -66,7 +66,7 @@ func (s *Session) route(cmd *command.Command, args [][]byte, flags command.Flags
 	if s.peer.Ports != nil && role != routing.Primary {
 		return errForward // MOVED would name the port that the client has used
 	}
-	if s.e.Users.Unknown() && (cmd.Name == "auth" || cmd.Name == "hello") {
+	if s.e.Users.Unknown() && cmd.Credentials != nil {
 		return routing.ErrHeld // cluster clients do not retry a login that gets LOADING
 	}
 	err := router.Route(&routing.Request{

@@ -10,19 +10,15 @@ import (
 
 // Rows are the commands about clients, users, transactions and what was executed.
 func Rows() []*command.Command {
-	var all []*command.Command
-	for _, rows := range [][]*command.Command{
+	return slices.Concat(
 		connectionRows(), transactionRows(), clientRows(), users.Rows(), stats.Rows(func(x *command.Ctx) *stats.Stats { return &Of(x).stats }),
-		moduleRows(), monitorRows(), pubSubRows(), scriptRows(), functionRows(), bulkRows(),
-	} {
-		all = append(all, rows...)
-	}
-	return slices.Concat(command.Summarize(all, summaries), clusterRows(), searchRows())
+		moduleRows(), monitorRows(), pubSubRows(), scriptRows(), functionRows(), bulkRows(), clusterRows(), searchRows(),
+	)
 }
 
 // Flags that many rows share.
 const (
 	Anywhere      = command.NoScript | command.Loading | command.Stale
 	AdminAnywhere = Anywhere | command.Admin
-	greeting      = Anywhere | command.Fast | command.NoAuth | command.AllowBusy
+	greeting      = Anywhere | command.Fast | command.NoAuth | command.AllowBusy | command.SkipBudget
 )

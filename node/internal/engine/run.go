@@ -31,10 +31,9 @@ func Fast(cmd *command.Command, args int) bool {
 	return cmd != nil && cmd.Flags&command.Fast != 0 && args <= FewArgs
 }
 
-// Brief reports whether a command with so many short arguments accesses data and takes next to no time. Redis does not
-// flag SET as fast because it may free a large value, which is done in the background here.
+// Brief reports whether a command with so many short arguments accesses data and takes next to no time.
 func Brief(cmd *command.Command, args int) bool {
-	return cmd != nil && cmd.Flags&(command.ReadOnly|command.Write) != 0 && (Fast(cmd, args) || cmd.Name == "set")
+	return cmd != nil && cmd.Flags&(command.ReadOnly|command.Write) != 0 && (Fast(cmd, args) || cmd.Flags&command.Brief != 0)
 }
 
 // Outcome is what has become of a command.

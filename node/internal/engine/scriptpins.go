@@ -62,12 +62,12 @@ func (s *Session) lacksScript(tx *transaction) bool {
 	}
 	sent := map[string]bool{} // earlier in the transaction
 	for _, q := range tx.commands {
-		switch q.cmd.FullName() {
-		case "eval", "eval_ro":
+		switch flags := q.cmd.Flags; {
+		case flags&command.SendsScript != 0:
 			sent[scriptset.Sum(q.args[1])] = true
-		case "script|load":
+		case flags&command.LoadsScript != 0:
 			sent[scriptset.Sum(q.args[2])] = true
-		case "evalsha", "evalsha_ro":
+		case flags&command.RunScript != 0 && flags&command.RunFunction == 0: // by its SHA-1
 			sha := scripting.Name(q.args[1])
 			if _, cached := s.e.scripts.cache.Source(sha); !cached && !sent[sha] {
 				return true
@@ -79,5 +79,5 @@ func (s *Session) lacksScript(tx *transaction) bool {
 
 // sendsScript reports whether cmd carries the source of a script to run.
 func sendsScript(cmd *command.Command) bool {
-	return cmd != nil && (cmd.Name == "eval" || cmd.Name == "eval_ro")
+	return cmd != nil && cmd.Flags&command.SendsScript != 0
 }

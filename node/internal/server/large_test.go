@@ -67,7 +67,7 @@ func TestLargeRequestsArePrepared(t *testing.T) {
 	var prepared, used atomic.Int64
 	var primary atomic.Pointer[served]
 	row := func() *command.Command {
-		return &command.Command{Name: "heavy", Arity: 2, Flags: command.Write,
+		return &command.Command{Name: "heavy", Arity: 2, Flags: command.Write, Reply: command.ReplyShort,
 			Prepare: func([][]byte, keyspace.Config) command.Prepared {
 				primary.Load().engine.Position() // takes the lock
 				prepared.Add(1)

@@ -27,30 +27,53 @@ func Rows() []*command.Command {
 		anywhere = command.NoScript | command.Loading | command.Stale
 		admin    = anywhere | command.Admin
 	)
-	row := func(name, since string, arity int, flags command.Flags, h func(*command.Ctx), tips ...string) *command.Command {
-		return &command.Command{Name: name, Since: since, Arity: arity, Flags: flags, Handler: h, Tips: tips}
+	row := func(name, summary, since string, arity int, flags command.Flags, h func(*command.Ctx), tips ...string) *command.Command {
+		return &command.Command{Name: name, Summary: summary, Since: since, Arity: arity, Flags: flags, Handler: h, Tips: tips}
 	}
 	everywhere := []string{"request_policy:all_nodes", "response_policy:all_succeeded"}
 	secret := func(after int, c *command.Command) *command.Command {
 		c.Secret = command.SecretAfter(after)
 		return c
 	}
+	// The audit log shows which user a command is about, and all of its rules but the passwords.
+	aboutUser := func(c *command.Command) *command.Command {
+		c.AuditSecret = func([][]byte) func(int) bool { return func(int) bool { return false } }
+		return secret(1, c)
+	}
+	setUser := secret(1, row("setuser", "Makes a user, or changes one",
+		"6.0.0", -3, admin, aclSetUser, everywhere...))
+	setUser.AuditSecret = func(args [][]byte) func(int) bool {
+		return func(i int) bool { return i > 2 && acl.MayHoldPassword(string(args[i])) }
+	}
 	return []*command.Command{{
-		Name: "acl", Group: "server", Since: "6.0.0", Arity: -2,
+		Name: "acl", Summary: "Commands about users and what they may do",
+		Group: "server", Since: "6.0.0", Arity: -2,
 		Sub: []*command.Command{
-			row("cat", "6.0.0", -2, anywhere, aclCat),
-			secret(1, row("deluser", "6.0.0", -3, admin, aclDelUser, everywhere...)),
-			secret(3, row("dryrun", "7.0.0", -4, admin, aclDryRun)), // it may be asked about a login
-			row("genpass", "6.0.0", -2, anywhere, aclGenPass),
-			secret(1, row("getuser", "6.0.0", 3, admin, aclGetUser)),
-			row("list", "6.0.0", 2, admin, aclList),
-			row("load", "6.0.0", 2, admin, aclLoad),
-			row("log", "6.0.0", -2, admin, aclLog),
-			row("save", "6.0.0", 2, admin, aclSave, everywhere...),
-			secret(1, row("setuser", "6.0.0", -3, admin, aclSetUser, everywhere...)),
-			row("users", "6.0.0", 2, admin, aclUsers),
-			row("whoami", "6.0.0", 2, anywhere, func(x *command.Ctx) { x.Out.BulkString(caller(x).UserName()) }),
-			row("help", "6.0.0", 2, command.Loading|command.Stale, func(x *command.Ctx) { x.Help(aclHelp...) }),
+			row("cat", "Lists the categories, or the commands of one",
+				"6.0.0", -2, anywhere, aclCat),
+			aboutUser(row("deluser", "Removes users and ends their connections",
+				"6.0.0", -3, admin, aclDelUser, everywhere...)),
+			secret(3, row("dryrun", "Tells whether a user may run a command, without running it",
+				"7.0.0", -4, admin, aclDryRun)), // it may be asked about a login
+			row("genpass", "Makes up a password",
+				"6.0.0", -2, anywhere|command.SecretReply, aclGenPass),
+			aboutUser(row("getuser", "Describes a user",
+				"6.0.0", 3, admin, aclGetUser)),
+			row("list", "Lists all users as rules that make them",
+				"6.0.0", 2, admin, aclList),
+			row("load", "Reads the users anew from the ACL file",
+				"6.0.0", 2, admin, aclLoad),
+			row("log", "Lists what was denied of late, or forgets it",
+				"6.0.0", -2, admin, aclLog),
+			row("save", "Writes the users to the ACL file",
+				"6.0.0", 2, admin, aclSave, everywhere...),
+			setUser,
+			row("users", "Lists the names of all users",
+				"6.0.0", 2, admin, aclUsers),
+			row("whoami", "Returns the name of the user that the connection is logged in as",
+				"6.0.0", 2, anywhere, func(x *command.Ctx) { x.Out.BulkString(caller(x).UserName()) }),
+			row("help", "Explains the subcommands",
+				"6.0.0", 2, command.Loading|command.Stale, func(x *command.Ctx) { x.Help(aclHelp...) }),
 		},
 	}}
 }

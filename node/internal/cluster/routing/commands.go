@@ -54,7 +54,7 @@ func Rows(bind Binder) []*command.Command {
 		{Name: "getkeysinslot", Arity: 4, Flags: ask, Tips: varies, Keyspace: true, Summary: "Returns the names of keys in a slot", Handler: bind.handler((*Router).getKeysInSlot)},
 		{Name: "help", Since: "5.0.0", Arity: 2, Flags: always, Summary: "Explains the subcommands",
 			Handler: bind.static(func(x *command.Ctx) { x.Help(clusterHelp...) })},
-		{Name: "info", Arity: 2, Flags: ask, Tips: varies, Summary: "Returns the state of the cluster",
+		{Name: "info", Arity: 2, Flags: ask | command.SkipBudget, Tips: varies, Summary: "Returns the state of the cluster",
 			Handler: bind.reporting(func(x *command.Ctx, r report) { x.Out.Verbatim("txt", r.Info(r.shard)) })},
 		{Name: "keyslot", Arity: 3, Flags: ask, Summary: "Returns the slot of a key",
 			Handler: bind.static(func(x *command.Ctx) { x.Out.Int(int64(slot.Of(x.Args[2]))) })},
@@ -72,12 +72,12 @@ func Rows(bind Binder) []*command.Command {
 		{Name: "saveconfig", Arity: 2, Flags: change},
 		{Name: "set-config-epoch", Arity: 3, Flags: change},
 		{Name: "setslot", Arity: -4, Flags: change},
-		{Name: "shards", Since: "7.0.0", Arity: 2, Flags: always, Tips: varies, Summary: "Returns the shards with their slots and nodes",
+		{Name: "shards", Since: "7.0.0", Arity: 2, Flags: always | command.SkipBudget, Tips: varies, Summary: "Returns the shards with their slots and nodes",
 			Handler: bind.reporting(func(x *command.Ctx, r report) { r.Shards(x.Out) })},
 		{Name: "slaves", Arity: 3, Flags: admin, Tips: varies, Summary: "Returns the replicas of a primary", Handler: replicas},
 		{Name: "slot-stats", Since: "8.2.0", Arity: -4, Flags: always, Tips: []string{command.TipNondeterministic, "request_policy:all_shards"},
 			Summary: "Returns usage statistics for the shard's slots", Handler: bind.handler((*Router).slotStats)},
-		{Name: "slots", Arity: 2, Flags: always, Tips: varies, Summary: "Returns the slot ranges with the nodes that serve them",
+		{Name: "slots", Arity: 2, Flags: always | command.SkipBudget | command.NeedsOneView, Tips: varies, Summary: "Returns the slot ranges with the nodes that serve them",
 			Handler: bind.reporting(func(x *command.Ctx, r report) { r.Slots(x.Out) })},
 	}
 	for _, sub := range subs {
@@ -91,7 +91,8 @@ func Rows(bind Binder) []*command.Command {
 	}
 	return []*command.Command{
 		{Name: "asking", Group: "cluster", Since: "3.0.0", Arity: 1, Flags: command.Fast, Categories: command.CatConnection,
-			Summary: "Has no effect: clients are never redirected with ASK", Handler: bind.static(func(x *command.Ctx) { x.Out.OK() })},
+			Summary: "Has no effect: clients are never redirected with ASK",
+			Reply:   command.ReplyShort, Handler: bind.static(func(x *command.Ctx) { x.Out.OK() })},
 		{Name: "cluster", Group: "cluster", Since: "3.0.0", Arity: -2, Summary: "Commands about slots, shards and nodes in cluster mode", Sub: subs},
 		{Name: "clusterscan", Group: "cluster", Since: "9.1.0", Arity: -2, Flags: command.ReadOnly, Categories: command.CatKeyspace, // Valkey's
 			KeySpecs: []command.KeySpec{command.Key(1, command.KeyNot)}, Keyspace: true,

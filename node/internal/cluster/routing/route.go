@@ -114,9 +114,9 @@ func (r *Router) routeKeyless(req *Request, role Role) error {
 	switch {
 	case r.view == nil && (writes || strings.HasPrefix(cmd.FullName(), "cluster|")):
 		return ErrHeld
-	case r.view != nil && r.view.Unsettled && cmd.FullName() == "cluster|slots":
+	case r.view != nil && r.view.Unsettled && cmd.Flags&command.NeedsOneView != 0:
 		return ErrHeld // GLIDE compares the replies of all nodes, and pauses for half a second after a tie
-	case role == Leaving && cmd.FullName() == "script|flush": // a primary logs it, a replica need not
+	case role == Leaving && cmd.Flags&command.NeedsHandover != 0:
 		return ErrHeld
 	case writes && cmd.Keyspace && r.env.Keyspace().Ownership().Has(migration.Ready):
 		return ErrHeld // a flush would miss the keys that are about to be acquired

@@ -33,23 +33,30 @@ func WriteRefusal(ks *keyspace.Keyspace) error {
 // ExportRow returns the command EXPORT. bind is as for ImportRow.
 func ExportRow(bind func(*command.Ctx) (*Importer, Client)) *command.Command {
 	const admin = command.NoScript | command.NoMulti | command.Admin
-	writing := func(name string, arity int, run importHandler) *command.Command {
-		return &command.Command{Name: name, Arity: arity, Flags: admin | command.Write, Keyspace: true, Handler: func(x *command.Ctx) {
-			if x.Mode == command.Replay {
-				x.Error("ERR EXPORT is not an effect")
-				return
-			}
-			im, c := bind(x)
-			im.write(x, c, run)
-		}}
+	writing := func(name, summary string, arity int, run importHandler) *command.Command {
+		return &command.Command{Name: name, Summary: summary, Arity: arity, Flags: admin | command.Write | command.DuringImport | command.NoImport, Keyspace: true,
+			Reply: command.ReplyShort, Effects: command.EffectsArguments, Handler: func(x *command.Ctx) {
+				if x.Mode == command.Replay {
+					x.Error("ERR EXPORT is not an effect")
+					return
+				}
+				im, c := bind(x)
+				im.write(x, c, run)
+			}}
 	}
-	row := &command.Command{Name: "export", Group: "server", Since: "7.2.0", Arity: -2, Sub: []*command.Command{
-		writing("stop", 4, (*Importer).stopWrites),
-		writing("commit", 5, (*Importer).commitStop),
-		writing("resume", -2, (*Importer).resumeWrites),
-		{Name: "status", Arity: 2, Flags: admin, Keyspace: true, Handler: answerStop},
-		{Name: "help", Arity: 2, Flags: command.Loading | command.Stale, Handler: func(x *command.Ctx) { x.Help(exportHelp...) }},
-	}}
+	row := &command.Command{Name: "export", Summary: "Commands by which redoubt export stops writes for a switch",
+		Group: "server", Since: "7.2.0", Arity: -2, Sub: []*command.Command{
+			writing("stop", "Stops writes for a limited time",
+				4, (*Importer).stopWrites),
+			writing("commit", "Keeps the stop from expiring",
+				5, (*Importer).commitStop),
+			writing("resume", "Resumes writes",
+				-2, (*Importer).resumeWrites),
+			{Name: "status", Summary: "Returns the current stop",
+				Arity: 2, Flags: admin | command.Polled, Keyspace: true, Handler: answerStop},
+			{Name: "help", Summary: "Lists the subcommands",
+				Arity: 2, Flags: command.Loading | command.Stale, Handler: func(x *command.Ctx) { x.Help(exportHelp...) }},
+		}}
 	for _, sub := range row.Sub {
 		sub.Since = row.Since
 	}

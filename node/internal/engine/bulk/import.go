@@ -81,16 +81,29 @@ func ImportRow(bind func(*command.Ctx) (*Importer, Client)) *command.Command {
 		im.status(x)
 	}
 	const admin = command.NoScript | command.NoMulti | command.Admin
-	const change = admin | command.Write
-	row := &command.Command{Name: "import", Group: "server", Since: "7.2.0", Arity: -2, Sub: []*command.Command{
-		{Name: "begin", Arity: -2, Flags: change, Keyspace: true, Handler: writing((*Importer).begin)},
-		{Name: "resume", Arity: -2, Flags: change, Keyspace: true, Handler: writing((*Importer).resume)},
-		{Name: "apply", Arity: -4, Flags: change | command.DenyOOM | command.SkipSlowlog, Keyspace: true, Handler: writing((*Importer).apply), Secret: importedData},
-		{Name: "end", Arity: -2, Flags: change, Keyspace: true, Handler: writing((*Importer).end)},
-		{Name: "read", Arity: -5, Flags: change | command.SkipSlowlog, Keyspace: true, Handler: writing((*Importer).read), Secret: importedData},
-		{Name: "status", Arity: -2, Flags: admin, Keyspace: true, Handler: status},
-		{Name: "help", Arity: 2, Flags: command.Loading | command.Stale, Handler: func(x *command.Ctx) { x.Help(importHelp...) }},
-	}}
+	const change = admin | command.Write | command.DuringImport | command.NoImport
+	row := &command.Command{Name: "import", Summary: "Commands by which redoubt import fills a cluster from running servers",
+		Group: "server", Since: "7.2.0", Arity: -2, Sub: []*command.Command{
+			{Name: "begin", Summary: "Begins an import, or takes over the one under way",
+				Arity: -2, Flags: change, Keyspace: true,
+				Reply: command.ReplyShort, Effects: command.EffectsArguments, Handler: writing((*Importer).begin)},
+			{Name: "resume", Summary: "Takes over the import under way",
+				Arity: -2, Flags: change, Keyspace: true,
+				Reply: command.ReplyShort, Effects: command.EffectsArguments, Handler: writing((*Importer).resume)},
+			{Name: "apply", Summary: "Runs commands of a source and notes its position",
+				Arity: -4, Flags: change | command.DenyOOM | command.SkipSlowlog | command.Polled, Keyspace: true,
+				Reply: command.ReplyShort, Effects: command.EffectsArguments, Handler: writing((*Importer).apply), Secret: importedData},
+			{Name: "end", Summary: "Ends the import and opens the cluster for writes",
+				Arity: -2, Flags: change, Keyspace: true,
+				Reply: command.ReplyShort, Effects: command.EffectsArguments, Handler: writing((*Importer).end)},
+			{Name: "read", Summary: "Reads a key during an import, even if it has expired",
+				Arity: -5, Flags: change | command.SkipSlowlog | command.Polled, Keyspace: true,
+				Reply: command.ReplyShort, Effects: command.EffectsArguments, Handler: writing((*Importer).read), Secret: importedData},
+			{Name: "status", Summary: "Tells the position of each source",
+				Arity: -2, Flags: admin | command.Polled, Keyspace: true, Handler: status},
+			{Name: "help", Summary: "Lists the subcommands",
+				Arity: 2, Flags: command.Loading | command.Stale, Handler: func(x *command.Ctx) { x.Help(importHelp...) }},
+		}}
 	for _, sub := range row.Sub {
 		sub.Since = row.Since
 	}

@@ -3,7 +3,6 @@ package bulk
 import (
 	"bytes"
 	"fmt"
-	"strings"
 
 	"github.com/redoubtdb/redoubt/node/command"
 	"github.com/redoubtdb/redoubt/node/keyspace"
@@ -107,10 +106,9 @@ func (im *Importer) parse(x *command.Ctx, c Client, words [][]byte) (commands []
 	return commands, catalogs, nil
 }
 
-// importable tells whether servers send a command to their replicas to change data. PFCOUNT keeps its result in the key.
+// importable tells whether servers send a command to their replicas to change data.
 func importable(cmd *command.Command) bool {
-	container, _, _ := strings.Cut(cmd.FullName(), "|")
-	return cmd.Flags&command.Write != 0 && container != "import" && container != "export" && container != "liverestore" || cmd.Name == "pfcount" || cmd.Name == "select"
+	return cmd.Flags&(command.Write|command.Propagated) != 0 && cmd.Flags&command.NoImport == 0
 }
 
 // run runs the command inside the unit under way.

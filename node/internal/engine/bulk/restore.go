@@ -72,16 +72,21 @@ func RestoreRow(bind func(*command.Ctx) (*Restorer, Watcher)) *command.Command {
 	}
 	const admin = command.NoScript | command.NoMulti | command.Admin
 	// Not DenyOOM: that evicts to make room.
-	const change = admin | command.Write
+	const change = admin | command.Write | command.NoImport
 	const data = change | command.SkipSlowlog
 	row := &command.Command{Name: "liverestore", Summary: "Commands with which redoubt restore writes keys back", Group: "server", Since: "7.2.0", Arity: -2, Sub: []*command.Command{
-		{Name: "status", Summary: "Returns the primary's position and the last restore", Arity: -2, Flags: admin, Handler: handler((*Restorer).status)},
-		{Name: "begin", Summary: "Begins a restore", Arity: -5, Flags: change, Handler: handler((*Restorer).begin), Secret: command.SecretAfter(3)},
-		{Name: "watch", Summary: "Watches the keys of a restore's next steps", Arity: -2, Flags: data, Handler: handler((*Restorer).watch), Secret: command.SecretAfter(1)},
-		{Name: "stage", Summary: "Adds to a value that is too large for one request", Arity: -7, Flags: data, Handler: handler((*Restorer).stage), Secret: command.SecretAfter(2)},
-		{Name: "apply", Summary: "Runs a restore's next steps and stores its progress", Arity: -(stepsFrom + stepWords), Flags: data,
+		{Name: "status", Summary: "Returns the primary's position and the last restore", Arity: -2, Flags: admin | command.Polled, Handler: handler((*Restorer).status)},
+		{Name: "begin", Summary: "Begins a restore", Arity: -5, Flags: change,
+			Reply: command.ReplyShort, Effects: command.EffectsArguments, Handler: handler((*Restorer).begin), Secret: command.SecretAfter(3)},
+		{Name: "watch", Summary: "Watches the keys of a restore's next steps", Arity: -2, Flags: data | command.Polled | command.GrowsSession,
+			Reply: command.ReplyShort, Effects: command.EffectsArguments, Handler: handler((*Restorer).watch), Secret: command.SecretAfter(1)},
+		{Name: "stage", Summary: "Adds to a value that is too large for one request", Arity: -7, Flags: data | command.Polled,
+			Reply: command.ReplyShort, Effects: command.EffectsArguments, Handler: handler((*Restorer).stage), Secret: command.SecretAfter(2)},
+		{Name: "apply", Summary: "Runs a restore's next steps and stores its progress", Arity: -(stepsFrom + stepWords), Flags: data | command.Polled,
+			Reply: command.ReplyShort, Effects: command.EffectsArguments,
 			Handler: handler((*Restorer).apply), Prepare: prepareSteps, Secret: command.SecretAfter(3)},
-		{Name: "cancel", Summary: "Ends an unfinished restore", Arity: 3, Flags: change, Handler: handler((*Restorer).cancel)},
+		{Name: "cancel", Summary: "Ends an unfinished restore", Arity: 3, Flags: change,
+			Reply: command.ReplyShort, Effects: command.EffectsArguments, Handler: handler((*Restorer).cancel)},
 	}}
 	for _, sub := range row.Sub {
 		sub.Keyspace = true

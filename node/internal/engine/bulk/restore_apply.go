@@ -267,7 +267,7 @@ func (rs *Restorer) stage(x *command.Ctx, c Watcher) error {
 // buildsOneKey reports whether a command writes its first argument and touches no other key.
 func buildsOneKey(cmd *command.Command) bool {
 	return cmd.Flags&(command.Write|command.Blocking|command.MovableKeys|command.Admin) == command.Write &&
-		cmd.First == 1 && cmd.Last == 1 && cmd.Name != "move"
+		cmd.First == 1 && cmd.Last == 1 && cmd.Flags&command.OtherDB == 0
 }
 
 // stagedGrowth bounds the memory that a command adds to the staging key.

@@ -94,22 +94,31 @@ func (m *Latency) report() string {
 }
 
 func latencyRow(with func(handler) func(*command.Ctx)) *command.Command {
-	row := func(name, since string, arity int, h handler, tips ...string) *command.Command {
+	const admin = command.Admin | command.NoScript | command.Loading | command.Stale
+	row := func(name, summary, since string, arity int, flags command.Flags, h handler, tips ...string) *command.Command {
 		if tips == nil {
 			tips = []string{"nondeterministic_output", "request_policy:all_nodes", "response_policy:special"}
 		}
-		return &command.Command{Name: name, Since: since, Arity: arity, Flags: command.Admin | command.NoScript | command.Loading | command.Stale, Handler: with(h), Tips: tips}
+		return &command.Command{Name: name, Summary: summary, Since: since, Arity: arity, Flags: flags, Handler: with(h), Tips: tips}
 	}
 	return &command.Command{
-		Name: "latency", Group: "server", Since: "2.8.13", Arity: -2,
+		Name: "latency", Summary: "Commands about what took long",
+		Group: "server", Since: "2.8.13", Arity: -2,
 		Sub: []*command.Command{
-			row("doctor", "2.8.13", 2, func(s *Stats, x *command.Ctx) { x.Out.Verbatim("txt", s.Latency.report()) }),
-			row("graph", "2.8.13", 3, latencyGraph),
-			row("histogram", "7.0.0", -2, latencyHistogram),
-			row("history", "2.8.13", 3, latencyHistory),
-			row("latest", "2.8.13", 2, latencyLatest),
-			row("reset", "2.8.13", -2, latencyReset, "request_policy:all_nodes", "response_policy:agg_sum"),
-			{Name: "help", Since: "2.8.13", Arity: 2, Flags: command.Loading | command.Stale,
+			row("doctor", "Tells in words what took long",
+				"2.8.13", 2, admin|command.Polled, func(s *Stats, x *command.Ctx) { x.Out.Verbatim("txt", s.Latency.report()) }),
+			row("graph", "Draws the latencies of an event",
+				"2.8.13", 3, admin|command.Polled, latencyGraph),
+			row("histogram", "Returns how long commands took as cumulative histograms",
+				"7.0.0", -2, admin|command.Polled, latencyHistogram),
+			row("history", "Returns the latencies of an event with their times",
+				"2.8.13", 3, admin|command.Polled, latencyHistory),
+			row("latest", "Returns the latest latency of each event",
+				"2.8.13", 2, admin|command.Polled, latencyLatest),
+			row("reset", "Forgets events",
+				"2.8.13", -2, admin, latencyReset, "request_policy:all_nodes", "response_policy:agg_sum"),
+			{Name: "help", Summary: "Explains the subcommands",
+				Since: "2.8.13", Arity: 2, Flags: command.Loading | command.Stale,
 				Handler: func(x *command.Ctx) { x.Help(latencyHelp...) }},
 		},
 	}

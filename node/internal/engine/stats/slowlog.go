@@ -75,17 +75,22 @@ func (l *Slowlog) Report() *insight.Keys {
 func slowlogRow(with func(handler) func(*command.Ctx)) *command.Command {
 	const flags = command.Admin | command.Loading | command.Stale
 	return &command.Command{
-		Name: "slowlog", Group: "server", Since: "2.2.12", Arity: -2,
+		Name: "slowlog", Summary: "Commands about the log of slow commands",
+		Group: "server", Since: "2.2.12", Arity: -2,
 		Sub: []*command.Command{
-			{Name: "get", Since: "2.2.12", Arity: -2, Flags: flags, Handler: with(slowlogGet),
+			{Name: "get", Summary: "Returns the newest slow commands",
+				Since: "2.2.12", Arity: -2, Flags: flags | command.Polled | command.Repeatable, Handler: with(slowlogGet),
 				Tips: []string{"request_policy:all_nodes", "nondeterministic_output"}},
-			{Name: "len", Since: "2.2.12", Arity: 2, Flags: flags,
+			{Name: "len", Summary: "Returns the number of slow commands that are kept",
+				Since: "2.2.12", Arity: 2, Flags: flags | command.Polled | command.Repeatable,
 				Tips:    []string{"request_policy:all_nodes", "response_policy:agg_sum", "nondeterministic_output"},
 				Handler: with(func(s *Stats, x *command.Ctx) { x.Out.Int(int64(len(s.Slowlog.entries))) })},
-			{Name: "reset", Since: "2.2.12", Arity: 2, Flags: flags,
+			{Name: "reset", Summary: "Forgets the slow commands",
+				Since: "2.2.12", Arity: 2, Flags: flags,
 				Tips:    []string{"request_policy:all_nodes", "response_policy:all_succeeded"},
 				Handler: with(func(s *Stats, x *command.Ctx) { s.Slowlog.entries = nil; x.Out.OK() })},
-			{Name: "help", Since: "6.2.0", Arity: 2, Flags: command.Loading | command.Stale,
+			{Name: "help", Summary: "Explains the subcommands",
+				Since: "6.2.0", Arity: 2, Flags: command.Loading | command.Stale,
 				Handler: func(x *command.Ctx) { x.Help(slowlogHelp...) }},
 		},
 	}

@@ -4,7 +4,8 @@ import "github.com/redoubtdb/redoubt/node/command"
 
 func bgsaveRows() []*command.Command {
 	return []*command.Command{
-		{Name: "bgsave", Group: "server", Since: "1.0.0", Arity: -1, Flags: command.Admin | command.NoScript | command.NoAsyncLoading, Handler: bgsave},
+		{Name: "bgsave", Summary: "Requests a snapshot",
+			Group: "server", Since: "1.0.0", Arity: -1, Flags: command.Admin | command.NoScript | command.NoAsyncLoading, Handler: bgsave},
 	}
 }
 

@@ -17,7 +17,8 @@ import (
 
 func debugRows() []*command.Command {
 	return []*command.Command{{
-		Name: "debug", Group: "server", Since: "1.0.0", Arity: -2, Flags: engine.AdminAnywhere, Keyspace: true, Handler: debugCommand,
+		Name: "debug", Summary: "Commands for those who test and debug the server",
+		Group: "server", Since: "1.0.0", Arity: -2, Flags: engine.AdminAnywhere, Keyspace: true, Handler: debugCommand,
 	}}
 }
 

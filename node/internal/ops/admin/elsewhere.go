@@ -33,27 +33,39 @@ func notHere(x *command.Ctx) {
 
 func elsewhereRows() []*command.Command {
 	const files = command.Admin | command.NoScript | command.NoAsyncLoading
-	row := func(name, since string, arity int, flags command.Flags) *command.Command {
-		return &command.Command{Name: name, Group: "server", Since: since, Arity: arity, Flags: flags, Handler: notHere}
+	row := func(name, summary, since string, arity int, flags command.Flags) *command.Command {
+		return &command.Command{Name: name, Summary: summary, Group: "server", Since: since, Arity: arity, Flags: flags, Handler: notHere}
 	}
-	migrate := row("migrate", "2.6.0", -6, command.Write)
+	migrate := row("migrate", "Fails: a node connects to no other server",
+		"2.6.0", -6, command.Write)
 	migrate.Group, migrate.Categories, migrate.Tips = "generic", command.CatKeyspace|command.CatDangerous, []string{command.TipNondeterministic}
 	const moved = command.KeyRW | command.KeyAccess | command.KeyDelete
 	migrate.KeySpecs = []command.KeySpec{command.Key(3, moved),
 		{Flags: moved | command.KeyIncomplete, Begin: command.BeginKeyword, Keyword: "KEYS", From: -2, Last: -1, Step: 1}}
+	migrate.Reply, migrate.Effects = command.ReplyShort, command.EffectsArguments
 	migrate.GetKeys, migrate.Secret = migratedKeys, migrateSecret
 	return []*command.Command{
-		row("save", "1.0.0", 1, files|command.NoMulti),
-		row("bgrewriteaof", "1.0.0", 1, files),
-		row("replicaof", "5.0.0", 3, files|command.Stale),
-		row("slaveof", "1.0.0", 3, files|command.Stale),
-		row("failover", "6.2.0", -1, command.Admin|command.NoScript|command.Stale),
-		row("shutdown", "1.0.0", -1, command.Admin|command.NoScript|command.Loading|command.Stale|command.NoMulti|command.AllowBusy),
-		row("sync", "1.0.0", 1, files|command.NoMulti),
-		{Name: "psync", Group: "server", Since: "2.8.0", Arity: -3, Flags: files | command.NoMulti, Handler: psync},
-		row("replconf", "3.0.0", -1, command.Admin|command.NoScript|command.Loading|command.Stale|command.AllowBusy),
+		row("save", "Fails: snapshots are made by redoubt snapshot create",
+			"1.0.0", 1, files|command.NoMulti),
+		row("bgrewriteaof", "Fails: every write is in the log",
+			"1.0.0", 1, files),
+		row("replicaof", "Fails: nodes find their primary by themselves",
+			"5.0.0", 3, files|command.Stale),
+		row("slaveof", "Fails: nodes find their primary by themselves",
+			"1.0.0", 3, files|command.Stale),
+		row("failover", "Fails: another node is made primary by redoubt failover",
+			"6.2.0", -1, command.Admin|command.NoScript|command.Stale),
+		row("shutdown", "Fails: a node is stopped where it was started",
+			"1.0.0", -1, command.Admin|command.NoScript|command.Loading|command.Stale|command.NoMulti|command.AllowBusy),
+		row("sync", "Fails: redoubt export serves replicas",
+			"1.0.0", 1, files|command.NoMulti),
+		{Name: "psync", Summary: "Fails: redoubt export serves replicas",
+			Group: "server", Since: "2.8.0", Arity: -3, Flags: files | command.NoMulti, SkipAudit: isExportReview, Handler: psync},
+		row("replconf", "Fails: redoubt export serves replicas",
+			"3.0.0", -1, command.Admin|command.NoScript|command.Loading|command.Stale|command.AllowBusy),
 		migrate,
-		{Name: "lastsave", Group: "server", Since: "1.0.0", Arity: 1, Flags: command.Loading | command.Stale | command.Fast,
+		{Name: "lastsave", Summary: "Returns when the newest snapshot was made",
+			Group: "server", Since: "1.0.0", Arity: 1, Flags: command.Loading | command.Stale | command.Fast | command.SkipBudget,
 			Categories: command.CatAdmin | command.CatDangerous, Tips: []string{command.TipNondeterministic}, Handler: lastSave},
 	}
 }
@@ -97,4 +109,9 @@ func migrateSecret(args [][]byte) func(i int) bool {
 		option := is(i, "KEYS") || is(i, "COPY") || is(i, "REPLACE")
 		return is(i-1, "AUTH") || is(i-1, "AUTH2") || is(i-2, "AUTH2") || is(i-2, "AUTH") && !option
 	}
+}
+
+// isExportReview recognizes an exporter's periodic check that a replica's user still has its rights. It transfers no data.
+func isExportReview(args [][]byte) bool {
+	return len(args) == 4 && command.EqualFold(args[3], "REVIEW")
 }

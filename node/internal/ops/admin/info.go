@@ -22,11 +22,14 @@ import (
 
 func infoRows() []*command.Command {
 	return []*command.Command{
-		{Name: "info", Group: "server", Since: "1.0.0", Arity: -1, Flags: command.Loading | command.Stale | command.Aside, Categories: command.CatDangerous,
+		{Name: "info", Summary: "Returns information and counters about the server",
+			Group: "server", Since: "1.0.0", Arity: -1, Flags: command.Loading | command.Stale | command.Aside | command.SkipBudget, Categories: command.CatDangerous,
 			Tips: []string{"nondeterministic_output", "request_policy:all_shards", "response_policy:special"}, Handler: info},
-		{Name: "time", Group: "server", Since: "2.6.0", Arity: 1, Flags: command.Loading | command.Stale | command.Fast,
+		{Name: "time", Summary: "Returns the server's time",
+			Group: "server", Since: "2.6.0", Arity: 1, Flags: command.Loading | command.Stale | command.Fast | command.SkipBudget,
 			Tips: []string{"nondeterministic_output"}, Handler: timeCommand},
-		{Name: "lolwut", Group: "server", Since: "5.0.0", Arity: -1, Flags: command.ReadOnly | command.Fast, Handler: lolwut},
+		{Name: "lolwut", Summary: "Returns the version of the server",
+			Group: "server", Since: "5.0.0", Arity: -1, Flags: command.ReadOnly | command.Fast, Handler: lolwut},
 	}
 }
 

@@ -11,21 +11,28 @@ import (
 )
 
 func memoryRows() []*command.Command {
-	report := func(name string, h func(*command.Ctx)) *command.Command {
-		return &command.Command{Name: name, Since: "4.0.0", Arity: 2, Handler: h,
+	report := func(name, summary string, h func(*command.Ctx)) *command.Command {
+		return &command.Command{Name: name, Summary: summary, Since: "4.0.0", Arity: 2, Handler: h,
 			Tips: []string{"nondeterministic_output", "request_policy:all_shards", "response_policy:special"}}
 	}
 	return []*command.Command{{
-		Name: "memory", Group: "server", Since: "4.0.0", Arity: -2,
+		Name: "memory", Summary: "Commands about memory",
+		Group: "server", Since: "4.0.0", Arity: -2,
 		Sub: []*command.Command{
-			{Name: "usage", Since: "4.0.0", Arity: -3, Flags: command.ReadOnly, KeySpecs: []command.KeySpec{command.Key(2, command.KeyRO)},
+			{Name: "usage", Summary: "Returns the bytes that a key and its value take",
+				Since: "4.0.0", Arity: -3, Flags: command.ReadOnly, KeySpecs: []command.KeySpec{command.Key(2, command.KeyRO)},
 				Handler: memoryUsage},
-			{Name: "purge", Since: "4.0.0", Arity: 2, Handler: memoryPurge,
+			{Name: "purge", Summary: "Collects garbage and gives memory back to the system",
+				Since: "4.0.0", Arity: 2, Handler: memoryPurge,
 				Tips: []string{"request_policy:all_shards", "response_policy:all_succeeded"}},
-			report("stats", memoryStats),
-			report("malloc-stats", memoryMallocStats),
-			report("doctor", func(x *command.Ctx) { r := of(x).memoryReport(engine.ViewOf(x)); x.Out.Verbatim("txt", r.diagnose()) }),
-			{Name: "help", Since: "4.0.0", Arity: 2, Flags: command.Loading | command.Stale,
+			report("stats", "Returns what memory is used for",
+				memoryStats),
+			report("malloc-stats", "Returns what Go's runtime tells of its memory",
+				memoryMallocStats),
+			report("doctor", "Tells in words what is to be said about memory",
+				func(x *command.Ctx) { r := of(x).memoryReport(engine.ViewOf(x)); x.Out.Verbatim("txt", r.diagnose()) }),
+			{Name: "help", Summary: "Explains the subcommands",
+				Since: "4.0.0", Arity: 2, Flags: command.Loading | command.Stale,
 				Handler: func(x *command.Ctx) { x.Help(memoryHelp...) }},
 		},
 	}}

@@ -18,12 +18,15 @@ import (
 
 func replicationRows() []*command.Command {
 	return []*command.Command{
-		{Name: "role", Group: "server", Since: "2.8.12", Arity: 1, Flags: engine.Anywhere | command.Fast | command.Aside,
+		{Name: "role", Summary: "Tells whether the node is primary or replica",
+			Group: "server", Since: "2.8.12", Arity: 1, Flags: engine.Anywhere | command.Fast | command.Aside | command.SkipBudget,
 			Categories: command.CatAdmin | command.CatDangerous, Handler: role},
-		{Name: "wait", Group: "generic", Since: "3.0.0", Arity: 3, Categories: command.CatConnection,
-			Tips: []string{"request_policy:all_shards", "response_policy:agg_min"}, Handler: wait},
-		{Name: "waitaof", Group: "generic", Since: "7.2.0", Arity: 4, Categories: command.CatConnection,
-			Tips: []string{"request_policy:all_shards", "response_policy:agg_min"}, Handler: waitAOF},
+		{Name: "wait", Summary: "Waits until replicas have applied the writes before it",
+			Group: "generic", Since: "3.0.0", Arity: 3, Categories: command.CatConnection,
+			Tips: []string{"request_policy:all_shards", "response_policy:agg_min"}, Flags: command.SkipBudget | command.NeedsShard, Handler: wait},
+		{Name: "waitaof", Summary: "Waits until replicas have applied the writes before it",
+			Group: "generic", Since: "7.2.0", Arity: 4, Categories: command.CatConnection,
+			Tips: []string{"request_policy:all_shards", "response_policy:agg_min"}, Flags: command.SkipBudget | command.NeedsShard, Handler: waitAOF},
 	}
 }
 

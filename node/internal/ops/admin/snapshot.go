@@ -21,12 +21,17 @@ import (
 func snapshotRows() []*command.Command {
 	const flags = command.Admin | command.NoScript | command.NoMulti
 	return []*command.Command{{
-		Name: "snapshot", Group: "server", Since: "7.2.0", Arity: -2,
+		Name: "snapshot", Summary: "Commands that give the data away for a snapshot",
+		Group: "server", Since: "7.2.0", Arity: -2,
 		Sub: []*command.Command{
-			{Name: "begin", Since: "7.2.0", Arity: 2, Flags: flags, Keyspace: true, Handler: snapshotBegin},
-			{Name: "read", Since: "7.2.0", Arity: 2, Flags: flags, Handler: snapshotRead},
-			{Name: "end", Since: "7.2.0", Arity: 2, Flags: flags, Handler: snapshotEnd},
-			{Name: "help", Since: "7.2.0", Arity: 2, Flags: command.Loading | command.Stale,
+			{Name: "begin", Summary: "Makes the data stand still to be read",
+				Since: "7.2.0", Arity: 2, Flags: flags, Keyspace: true, Handler: snapshotBegin},
+			{Name: "read", Summary: "Returns the next piece of the data as an RDB file",
+				Since: "7.2.0", Arity: 2, Flags: flags | command.Polled, Handler: snapshotRead},
+			{Name: "end", Summary: "Describes what was read and lets the data change again",
+				Since: "7.2.0", Arity: 2, Flags: flags, Handler: snapshotEnd},
+			{Name: "help", Summary: "Explains the subcommands",
+				Since: "7.2.0", Arity: 2, Flags: command.Loading | command.Stale,
 				Handler: func(x *command.Ctx) { x.Help(snapshotHelp...) }},
 		},
 	}}

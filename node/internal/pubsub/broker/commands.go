@@ -23,36 +23,55 @@ type handler func(b *Broker, c Caller, x *command.Ctx)
 
 // Rows returns the pub/sub commands. bind returns the broker and the client of a running command.
 func Rows(bind func(*command.Ctx) (*Broker, Caller)) []*command.Command {
-	const listen = command.PubSub | command.Listening | command.NoScript | command.Loading | command.Stale
+	const listen = command.PubSub | command.Listening | command.NoScript | command.Loading | command.Stale | command.SkipBudget | command.ChangesPushes
 	const ask = command.PubSub | command.Loading | command.Stale
 	const tell = ask | command.Fast | command.MayReplicate
 	all, patterns, one := &command.Channels{First: 1, Last: -1}, &command.Channels{First: 1, Last: -1, Patterns: true}, &command.Channels{First: 1, Last: 1}
 	slots := []command.KeySpec{command.Keys(1, -1, 1, command.KeyNot)}
-	row := func(name, since string, arity int, flags command.Flags, channels *command.Channels, specs []command.KeySpec, h handler) *command.Command {
+	row := func(name, summary, since string, arity int, flags command.Flags, channels *command.Channels, specs []command.KeySpec, h handler) *command.Command {
 		run := func(x *command.Ctx) {
 			b, c := bind(x)
 			h(b, c, x)
 		}
-		return &command.Command{Name: name, Group: "pubsub", Since: since, Arity: arity, Flags: flags, Channels: channels, KeySpecs: specs, Handler: run}
+		return &command.Command{Name: name, Summary: summary, Group: "pubsub", Since: since, Arity: arity, Flags: flags, Channels: channels, KeySpecs: specs, Handler: run}
+	}
+	short := func(c *command.Command) *command.Command {
+		c.Reply = command.ReplyShort
+		return c
 	}
 	return []*command.Command{
-		row("subscribe", "2.0.0", -2, listen, all, nil, subscribe(pubsub.Channel)),
-		row("unsubscribe", "2.0.0", -1, listen, nil, nil, unsubscribe(pubsub.Channel)),
-		row("psubscribe", "2.0.0", -2, listen, patterns, nil, subscribe(pubsub.Pattern)),
-		row("punsubscribe", "2.0.0", -1, listen, nil, nil, unsubscribe(pubsub.Pattern)),
-		row("ssubscribe", "7.0.0", -2, listen, all, slots, subscribe(pubsub.Shard)),
-		row("sunsubscribe", "7.0.0", -1, listen, nil, slots, unsubscribe(pubsub.Shard)),
-		row("publish", "2.0.0", 3, tell, one, nil, publish(pubsub.Channel)),
-		row("spublish", "7.0.0", 3, tell, one, []command.KeySpec{command.Key(1, command.KeyNot)}, publish(pubsub.Shard)),
+		row("subscribe", "Listens to channels",
+			"2.0.0", -2, listen|command.GrowsSession, all, nil, subscribe(pubsub.Channel)),
+		row("unsubscribe", "Ends SUBSCRIBE",
+			"2.0.0", -1, listen, nil, nil, unsubscribe(pubsub.Channel)),
+		row("psubscribe", "Listens to the channels that match patterns",
+			"2.0.0", -2, listen|command.GrowsSession, patterns, nil, subscribe(pubsub.Pattern)),
+		row("punsubscribe", "Ends PSUBSCRIBE",
+			"2.0.0", -1, listen, nil, nil, unsubscribe(pubsub.Pattern)),
+		row("ssubscribe", "Listens to shard channels",
+			"7.0.0", -2, listen|command.GrowsSession, all, slots, subscribe(pubsub.Shard)),
+		row("sunsubscribe", "Ends SSUBSCRIBE",
+			"7.0.0", -1, listen, nil, slots, unsubscribe(pubsub.Shard)),
+		short(row("publish", "Sends a message to those who listen to a channel",
+			"2.0.0", 3, tell, one, nil, publish(pubsub.Channel))),
+		short(row("spublish", "Sends a message to those who listen to a shard channel",
+			"7.0.0", 3, tell, one, []command.KeySpec{command.Key(1, command.KeyNot)}, publish(pubsub.Shard))),
 		{
-			Name: "pubsub", Group: "pubsub", Since: "2.8.0", Arity: -2,
+			Name: "pubsub", Summary: "Commands about channels and who listens to them",
+			Group: "pubsub", Since: "2.8.0", Arity: -2,
 			Sub: []*command.Command{
-				row("channels", "2.8.0", -2, ask, nil, nil, listNames(pubsub.Channel)),
-				row("numsub", "2.8.0", -2, ask, nil, nil, countSubscribers(pubsub.Channel)),
-				row("numpat", "2.8.0", 2, ask, nil, nil, countPatterns),
-				row("shardchannels", "7.0.0", -2, ask, nil, nil, listNames(pubsub.Shard)),
-				row("shardnumsub", "7.0.0", -2, ask, nil, nil, countSubscribers(pubsub.Shard)),
-				row("help", "6.2.0", 2, command.Loading|command.Stale, nil, nil, help),
+				row("channels", "Lists the channels that somebody listens to",
+					"2.8.0", -2, ask, nil, nil, listNames(pubsub.Channel)),
+				row("numsub", "Counts who listens to channels by their names",
+					"2.8.0", -2, ask, nil, nil, countSubscribers(pubsub.Channel)),
+				row("numpat", "Counts the patterns that somebody listens to",
+					"2.8.0", 2, ask, nil, nil, countPatterns),
+				row("shardchannels", "Lists the shard channels that somebody listens to",
+					"7.0.0", -2, ask, nil, nil, listNames(pubsub.Shard)),
+				row("shardnumsub", "Counts who listens to shard channels",
+					"7.0.0", -2, ask, nil, nil, countSubscribers(pubsub.Shard)),
+				row("help", "Explains the subcommands",
+					"6.2.0", 2, command.Loading|command.Stale, nil, nil, help),
 			},
 		},
 	}

@@ -35,7 +35,7 @@ func beginsWithOne(args []string, option string) bool {
 
 // keepsArrays reports whether a reply has the same form in RESP3 as in RESP2. FT.CURSOR continues that of FT.AGGREGATE.
 func keepsArrays(x *command.Ctx) bool {
-	return x.Valkey && slices.Contains([]string{"ft.search", "ft.aggregate", "ft.cursor|read", "ft.info", "ft._list"}, x.Cmd.FullName())
+	return x.Valkey && x.Cmd.Flags&command.KeepsArrays != 0
 }
 
 func parseSearch(args []string, valkey bool) (*search.Search, error) {

@@ -50,6 +50,7 @@ func Rows(bind func(*command.Ctx) (*Commands, Client)) []*command.Command {
 			},
 		}
 		if flags&command.Write != 0 {
+			c.Reply, c.Effects = command.ReplyShort, command.EffectsArguments // they change definitions
 			c.Level = func(args [][]byte) int {
 				if tooLarge(args) {
 					return level.Indexes
@@ -62,6 +63,7 @@ func Rows(bind func(*command.Ctx) (*Commands, Client)) []*command.Command {
 	const reads, writes, adds = command.ReadOnly, command.Write, command.Write | command.DenyOOM
 	drop := row("ft.dropindex", -2, writes, (*Commands).dropIndex, "Deletes a search index, and optionally its documents")
 	drop.Categories |= command.CatDangerous
+	drop.Effects = command.EffectsUnbounded // it may delete the documents
 	return []*command.Command{
 		row("ft.create", -2, adds, (*Commands).create, "Creates a search index"),
 		row("ft.alter", -5, adds, (*Commands).alter, "Adds fields to a search index"),
@@ -69,15 +71,15 @@ func Rows(bind func(*command.Ctx) (*Commands, Client)) []*command.Command {
 		row("ft.aliasadd", 3, adds, (*Commands).aliasAdd, "Adds an alias to a search index"),
 		row("ft.aliasupdate", 3, adds, (*Commands).aliasUpdate, "Adds an alias to a search index, or moves it there"),
 		row("ft.aliasdel", 2, writes, (*Commands).aliasDel, "Removes an alias of a search index"),
-		row("ft._list", 1, reads, (*Commands).list, "Lists the search indexes"),
-		row("ft.info", -2, reads, (*Commands).info, "Describes a search index"),
-		row("ft.search", -3, reads, (*Commands).search, "Returns the documents that match a query"),
-		row("ft.aggregate", -3, reads, (*Commands).aggregate, "Groups, transforms and sorts the documents that match a query"),
+		row("ft._list", 1, reads|command.KeepsArrays, (*Commands).list, "Lists the search indexes"),
+		row("ft.info", -2, reads|command.KeepsArrays, (*Commands).info, "Describes a search index"),
+		row("ft.search", -3, reads|command.KeepsArrays, (*Commands).search, "Returns the documents that match a query"),
+		row("ft.aggregate", -3, reads|command.KeepsArrays, (*Commands).aggregate, "Groups, transforms and sorts the documents that match a query"),
 		row("ft.hybrid", -3, reads, (*Commands).hybrid, "Combines the results of a text query and a vector query"),
 		row("ft.explain", -3, reads, (*Commands).explain, "Shows how a query is parsed"),
 		row("ft.tagvals", 3, reads, (*Commands).tagVals, "Lists the distinct values of a TAG field"),
 		{Name: "ft.cursor", Summary: "Commands about the cursors of FT.AGGREGATE", Group: "search", Since: "8.0.0", Arity: -2, Categories: command.CatSearch, Sub: []*command.Command{
-			row("read", -4, reads, (*Commands).cursorRead, "Returns the next rows of a cursor"),
+			row("read", -4, reads|command.KeepsArrays, (*Commands).cursorRead, "Returns the next rows of a cursor"),
 			row("del", 4, reads, (*Commands).cursorDel, "Closes a cursor"),
 		}},
 	}
