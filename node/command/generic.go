@@ -47,7 +47,7 @@ func genericRows() []*Command {
 			KeySpecs: one(KeyOW | KeyUpdate), Level: restoreLevel,
 			Reply: ReplyShort, Effects: EffectsArguments, Handler: cmdRestore, Prepare: prepareRestore},
 		{Name: "restore-asking", Summary: "RESTORE into a slot that is on its way to this node", Group: "server",
-			Since: "3.0.0", Arity: -4, Flags: Write | DenyOOM | Asking, Categories: CatDangerous,
+			Since: "3.0.0", Arity: -4, Flags: Write | DenyOOM | Asking | Expands, Categories: CatDangerous,
 			KeySpecs: one(KeyOW | KeyUpdate), Level: restoreLevel,
 			Reply: ReplyShort, Effects: EffectsArguments, Handler: cmdRestore, Prepare: prepareRestore},
 		{Name: "keys", Summary: "Returns all keys that match a pattern",

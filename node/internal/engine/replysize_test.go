@@ -46,6 +46,16 @@ func TestPopIsBoundedByTheElementThatItTakes(t *testing.T) {
 	}
 }
 
+// A dump can be compressed, so its size says nothing about that of the value.
+func TestRestoredValueMayOutgrowItsDump(t *testing.T) {
+	e := New(Config{})
+	for _, name := range []string{"restore", "restore-asking"} {
+		if !outgrowsArguments(e.table.Find([]byte(name))) {
+			t.Errorf("the replies that follow %s are bounded by its arguments", name)
+		}
+	}
+}
+
 func TestReplyRoom(t *testing.T) {
 	const m = 1 << 20
 	for _, c := range []struct {
