@@ -146,7 +146,11 @@ func (d *Dev) checkSeeded(ctx context.Context) error {
 		return nil
 	}
 	source, _, _ := strings.Cut(unfinished, "\n")
-	return fmt.Errorf("%w: the start with %s did not finish.\nRepeat that command. To start without that data, remove the file %s", ErrUnseeded, source, d.seedingFile())
+	giveUp := "remove the file " + d.seedingFile()
+	if exists {
+		giveUp += ", start dev, and delete what was copied with `redoubt import --dir " + d.cfg.Dir + " --cancel`"
+	}
+	return fmt.Errorf("%w: the start with %s did not finish.\nRepeat that command. To start without that data, %s", ErrUnseeded, source, giveUp)
 }
 
 // finishSeeding removes the marker after a successful start, unless that is left to Follow.

@@ -95,6 +95,9 @@ func TestSeedingFromServerFails(t *testing.T) {
 	}
 	must(t, d.Close())
 	wantPlainStartRefused(t, cfg.Dir, "--from")
+	if err := failedStart(t, Config{Dir: cfg.Dir}); !strings.Contains(err.Error(), "--cancel") {
+		t.Errorf("the refusal does not say how to delete a partial copy: %v", err)
+	}
 
 	server := testenv.StartRedis(t, "--repl-diskless-sync-delay", "0")
 	ctx, stop := context.WithTimeout(t.Context(), testenv.Patience)

@@ -59,7 +59,7 @@ func (l lastScrub) check(s subject) {
 				"Do not restart nodes. Unless they or a mirror repair it within minutes, restore the object or run `redoubt snapshot create --from-node ADDRESS` with the primary's address. Then run "+verify+".")
 		default:
 			s.advise(condition.StorageDamaged, warning, text+"; the current data does not depend on it",
-				"Restore the object from a copy, remove the damaged snapshot, or wait until it expires. Then run "+verify+".")
+				"Restore the object from a copy, remove the snapshots that need it, or wait until they expire. Then run "+verify+".")
 		}
 	}
 	when := "has not been verified yet"

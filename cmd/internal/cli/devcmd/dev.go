@@ -75,7 +75,8 @@ and encryption key it takes. Pass the same --config, if any. Ports are chosen as
 --from-dir. Both directories remember the pair; see "redoubt switchover".
 
 If --import, --from, --from-dir or --standby-of fails, fix the cause and repeat the
-command. Until the data is loaded, dev refuses to start on that directory without it.
+command. If the attempt has created the directory, dev refuses to start there without
+that flag until the data is loaded.
 
 --encryption-key encrypts the log and the snapshots, the control plane's private keys,
 and new clusters that name no other key. Pass it at every start, also with --recover and
