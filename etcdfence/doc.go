@@ -29,6 +29,7 @@
 //	shards/<nnnn>/hash-seed          the shard's copy of it
 //	shards/<nnnn>/keys/<generation>  the newest wrapped data key, see package internal/crypto/keyring
 //	shards/<nnnn>/roster             the nodes seen recently and the keys that they hold, see Roster
+//	shards/<nnnn>/removed/<id>       a node that can never return, on a lease; see RecordRemoval
 //	shards/<nnnn>/leader             JSON Leader, on the primary's lease
 //	shards/<nnnn>/renewed            JSON renewal: the primary's last one, or that its term is over
 //	shards/<nnnn>/sealed             JSON Sealed: the last entry that is in segments, and the Mode

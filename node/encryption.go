@@ -199,10 +199,16 @@ func (n *Node) manageKeys(ctx context.Context, p *leadership) {
 	if n.encryption.keys.MasterKey() == "" {
 		return
 	}
-	var kept time.Time
+	var kept, askedForRemoved time.Time
 	for ctx.Err() == nil {
 		held := n.encryption.ring.Held().Generation
 		d := n.chooseKey(p)
+		if d.Waits != "" && time.Since(askedForRemoved) >= keysRetry {
+			askedForRemoved = time.Now()
+			// After a failure the nodes keep counting, which is safe, and d.Waits names them.
+			_ = n.encryption.roster.forgetRemoved(ctx, n.shard)
+			d = n.chooseKey(p)
+		}
 		var err, refused error
 		if d.Advance {
 			refused = n.region.mayWrapWith(ctx, n.encryption.keys.MasterKey())

@@ -44,6 +44,23 @@ func (r *roster) observe(now time.Time, nodes []etcdfence.NodeInfo) {
 		}
 	}
 	r.Update(now, peers)
+	r.noteUpdate()
+}
+
+// forgetRemoved drops the offline nodes that the control plane has removed for good.
+func (r *roster) forgetRemoved(ctx context.Context, shard *etcdfence.Shard) error {
+	ctx, cancel := context.WithTimeout(ctx, keysRetry)
+	defer cancel()
+	removed, err := etcdfence.RemovedNodes(ctx, shard)
+	if err != nil {
+		return err
+	}
+	r.Forget(removed)
+	r.noteUpdate()
+	return nil
+}
+
+func (r *roster) noteUpdate() {
 	select {
 	case r.updated <- struct{}{}:
 	default:

@@ -208,6 +208,8 @@ type Decision struct {
 	Preflights []Preflight
 	// Reach names the nodes of which a later decision needs to know that clients can connect to them.
 	Reach []string
+	// Removed are the nodes of an encrypted cluster that have exited, and that Actions unassign.
+	Removed []Assigned
 	// Operations have changed.
 	Operations []Operation
 	// Events beyond those that the actions are.

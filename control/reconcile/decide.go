@@ -32,7 +32,8 @@ type decider struct {
 	awaitsPorts bool // a new cluster cannot get an endpoint, so it has no address for clients
 
 	preflights []Preflight
-	reach      []string // see Decision.Reach
+	reach      []string   // see Decision.Reach
+	removed    []Assigned // see Decision.Removed
 
 	actions []Action
 	events  []Event
@@ -128,6 +129,7 @@ func (d *decider) run() {
 		d.retire(n)
 	}
 	d.inTurn(usable)
+	d.awaitEncryption(usable)
 	d.endpoint()
 	d.reshard()
 	d.authority()

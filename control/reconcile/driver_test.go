@@ -316,6 +316,8 @@ func (w worldShards) RequestHandover(_ context.Context, _ string, shard int, h e
 	return w.write()
 }
 
+func (worldShards) RecordRemoval(context.Context, string, int, string) error { return nil }
+
 func (w worldShards) Project(_ context.Context, _ string, keys map[string]string) error {
 	w.mu.Lock()
 	defer w.mu.Unlock()

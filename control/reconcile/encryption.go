@@ -1,10 +1,15 @@
 package reconcile
 
 import (
+	"context"
 	"maps"
 	"slices"
 	"strings"
+	"time"
 )
+
+// removalTimeout bounds the recording of the removed nodes, which must not hold up a failover in the same pass.
+const removalTimeout = 2 * time.Second
 
 // Flags of nodes, which reach them as parameters do: by agents of any version.
 const (
@@ -53,6 +58,45 @@ func (d *decider) encrypt() {
 	}
 	maps.Copy(all, d.in.AtStart)
 	d.in.AtStart = all
+}
+
+// awaitEncryption keeps a change open until the primary of each shard encrypts its log. Having the key is not enough:
+// a primary begins only when every node that may return, and the standby region, can read the result.
+func (d *decider) awaitEncryption(shards []int) {
+	if r := d.in.Region; r.Following || r.Changing { // a standby's leader writes no entries
+		return
+	}
+	for _, shard := range shards {
+		leader := d.in.Shards[shard].Leader
+		if !d.steady[shard] || leader == nil { // other changes are pending
+			continue
+		}
+		primary := d.nodes[leader.NodeID]
+		if primary == nil || primary.Encryption.MasterKey == "" || primary.Encryption.Writes > 0 {
+			continue
+		}
+		d.pend("waiting until shard %d encrypts its log", shard)
+		// Policy.StallGrace ends the wait. By default it outlasts the time for which an offline node counts.
+		if why := primary.Encryption.Waits; why != "" {
+			d.stall("shard %d still logs writes in clear text: %s", shard, why)
+		}
+	}
+}
+
+// recordRemovals tells the primaries which nodes a decision has removed. A failure is not retried, because a primary
+// stops waiting for an offline node by itself, and awaitEncryption reports the delay.
+func (d *Driver) recordRemovals(ctx context.Context, made Decision) {
+	ctx, cancel := context.WithTimeout(ctx, removalTimeout)
+	defer cancel()
+	for _, a := range made.Removed {
+		if !slices.Contains(made.Actions, Action(Unassign{Host: a.Host, Node: a.Node})) { // issueAll has postponed it
+			continue
+		}
+		err := d.cfg.Shards.RecordRemoval(ctx, a.Cluster, a.Shard, a.Node)
+		if err != nil {
+			d.log.Warn("cannot record a node's removal, so a new data key may wait for it", "cluster", a.Cluster, "node", a.Node, "err", err)
+		}
+	}
 }
 
 func (d *Driver) snapshotter(e Encryption) Snapshotter {

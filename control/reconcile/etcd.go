@@ -51,6 +51,11 @@ func (s EtcdShards) RequestHandover(ctx context.Context, cluster string, shard i
 	return s.open(cluster, shard).RequestHandover(ctx, h)
 }
 
+// RecordRemoval implements Shards.
+func (s EtcdShards) RecordRemoval(ctx context.Context, cluster string, shard int, node string) error {
+	return etcdfence.RecordRemoval(ctx, s.open(cluster, shard), node)
+}
+
 // Watch tells of nodes that come, go or change their role or upgrade state, but not of how far they
 // have come.
 func (s EtcdShards) Watch(ctx context.Context, cluster string, changed func()) error {

@@ -57,6 +57,7 @@ func (d *Driver) cluster(ctx context.Context, name string) (time.Duration, error
 		return 0, err
 	}
 	d.runPreflights(name, made.Preflights)
+	d.recordRemovals(ctx, made)
 	vetted := made
 	vetted.Actions = d.reach.vet(ctx, in.Input, made.Actions)
 	if err := d.carryOut(ctx, c, vetted); err != nil {

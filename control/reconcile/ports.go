@@ -85,6 +85,8 @@ type Shards interface {
 	State(ctx context.Context, cluster string, shard int) (etcdfence.State, error)
 	Nodes(ctx context.Context, cluster string) ([]etcdfence.NodeInfo, error)
 	RequestHandover(ctx context.Context, cluster string, shard int, h etcdfence.Handover) error
+	// RecordRemoval tells the shard's primary that a node can never return, so that no data key waits for it.
+	RecordRemoval(ctx context.Context, cluster string, shard int, node string) error
 	// Project makes users, ACLs and parameters of a cluster what keys says, by their
 	// keys below /redoubt/<cluster>/.
 	Project(ctx context.Context, cluster string, keys map[string]string) error

@@ -58,7 +58,7 @@ func (d *decider) decision() Decision {
 	}
 	ops := d.operations(settled) // may add actions
 	d.adoptData(ops)
-	return Decision{Status: d.status, Actions: d.actions, Preflights: d.preflights, Reach: d.reach, Operations: ops, Events: d.events, Again: d.again, Stalled: d.stalled != ""}
+	return Decision{Status: d.status, Actions: d.actions, Preflights: d.preflights, Reach: d.reach, Removed: d.removed, Operations: ops, Events: d.events, Again: d.again, Stalled: d.stalled != ""}
 }
 
 func (d *decider) snapshotRuns() bool {

@@ -74,6 +74,9 @@ func (d *decider) forgetStopped(m *member) bool {
 	}
 	d.fleet.Release(m.Host, m.Node)
 	d.act(Unassign{Host: m.Host, Node: m.Node})
+	if d.in.Cluster.Spec.KMSKeyARN != "" && d.in.Cluster.Deleting == nil && slices.Contains(d.shards, m.Shard) {
+		d.removed = append(d.removed, m.Assigned)
+	}
 	return true
 }
 

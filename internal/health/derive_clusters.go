@@ -167,6 +167,32 @@ func (n Node) answersAsStandby() bool {
 	return n.Answer.Vitals != nil && n.Answer.Vitals.Writes.Outcome == insight.Standby
 }
 
+// checkEncryption reports a node that waits for a data key, and a primary that writes clear text despite a master key.
+func (s subject) checkEncryption(c Cluster, n Node) {
+	e := n.Encryption
+	standby := n.answersAsStandby() || (c.Status.Region != nil && c.Status.Region.Role == spec.RoleStandby)
+	clearText := n.Role == "primary" && e.Writes == 0 && !standby
+	if e.Waits == "" {
+		if clearText && c.Spec.KMSKeyARN != "" && e.Holds == 0 {
+			s.advise(condition.EncryptionBlocked, warning, n.ID+" still logs writes in clear text, because it has no data key yet",
+				"Do not write confidential data until the update that adds the key has finished. `redoubt cluster show "+s.cluster+"` shows its progress.")
+		}
+		return
+	}
+
+	text := fmt.Sprintf("encryption is blocked on %s: %s", n.ID, e.Waits)
+	wait := "Wait until that time. The log stays encrypted with its former key."
+	if clearText {
+		text = fmt.Sprintf("encryption is blocked on %s, which still logs writes in clear text: %s", n.ID, e.Waits)
+		wait = "Wait until that time before you write confidential data."
+	}
+	if strings.Count(e.Waits, "(offline, ") > strings.Count(e.Waits, "; ") { // every node that keyring.Decide names
+		s.advise(condition.EncryptionBlocked, warning, text, wait)
+		return
+	}
+	s.add(condition.EncryptionBlocked, warning, "%s", text)
+}
+
 func (s subject) checkNode(c Cluster, n Node) {
 	if what, do := admin.Quarantine(s.cluster, n.NodeInfo); what != "" {
 		s.advise(condition.NodeQuarantined, critical, what, do)
@@ -184,14 +210,7 @@ func (s subject) checkNode(c Cluster, n Node) {
 	if slow := n.SlowScript; slow.Name != "" && !writable {
 		s.advise(condition.ScriptBlocksNode, critical, fmt.Sprintf("%s is blocked by %s", n.ID, slow), "Send "+slow.KillCommand()+" to "+n.Address+", which rolls back its writes.")
 	}
-	if waits := n.Encryption.Waits; waits != "" {
-		text := fmt.Sprintf("encryption is blocked on %s: %s", n.ID, waits)
-		if strings.Count(waits, "(offline, ") > strings.Count(waits, "; ") { // every node that keyring.Decide names
-			s.advise(condition.EncryptionBlocked, warning, text, "Wait until that time. This is normal after a node was replaced or its server was removed.")
-		} else {
-			s.add(condition.EncryptionBlocked, warning, "%s", text)
-		}
-	}
+	s.checkEncryption(c, n)
 	if n.SnapshotError != "" {
 		s.add(condition.BackupFailing, warning, "%s failed to create a snapshot: %s", n.ID, n.SnapshotError)
 	}

@@ -239,6 +239,22 @@ func TestKeyThatWaitsForOfflineNodesNeedsNoAction(t *testing.T) {
 	}
 }
 
+func TestClearTextDespiteAKeyIsReported(t *testing.T) {
+	for want, cases := range map[bool][]etcdfence.NodeEncryption{
+		true:  {{}, {MasterKey: "k", Waits: "x"}},
+		false: {{MasterKey: "k", Holds: 1, Writes: 1}, {MasterKey: "k", Holds: 1, Writes: 1, Waits: "x"}},
+	} {
+		for _, e := range cases {
+			f := healthy()
+			f.cluster.Spec.KMSKeyARN = "file:/key"
+			f.cluster.Nodes[0].Encryption = e
+			if got := fmt.Sprint(Derive(f.Facts).Conditions); strings.Contains(got, "writes in clear text") != want {
+				t.Errorf("%+v: %s", e, got)
+			}
+		}
+	}
+}
+
 func TestOnlyADataKeyThatExistsIsToBeMoved(t *testing.T) {
 	for version, moved := range map[string]bool{"": false, "1": true} {
 		f := healthy()

@@ -68,6 +68,13 @@ func (r *Roster) Update(now time.Time, registered []Peer) {
 	r.peers, r.known = next, true
 }
 
+// Forget drops nodes that can never return. One that is still registered stays.
+func (r *Roster) Forget(ids []string) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	maps.DeleteFunc(r.peers, func(id string, p Peer) bool { return p.offline() && slices.Contains(ids, id) })
+}
+
 // Peers returns the other nodes that count, by ID. known is false before the first Update.
 func (r *Roster) Peers(now time.Time) (peers []Peer, known bool) {
 	peers, known = r.all()

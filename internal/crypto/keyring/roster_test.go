@@ -38,3 +38,15 @@ func TestRoster(t *testing.T) {
 	back.OfflineUntil = at(135)
 	expect(b, 75, back)
 }
+
+func TestRosterForgetsOnlyRemovedNodesThatAreOffline(t *testing.T) {
+	now := time.Unix(1_800_000_000, 0).UTC()
+	r := NewRoster("a", time.Minute)
+	r.Update(now, []Peer{{ID: "partitioned"}, {ID: "registered"}, {ID: "removed"}})
+	r.Update(now, []Peer{{ID: "registered"}})
+	r.Forget([]string{"registered", "removed"})
+	want := []Peer{{ID: "partitioned", OfflineUntil: now.Add(time.Minute)}, {ID: "registered"}}
+	if got, _ := r.Peers(now); !slices.Equal(got, want) {
+		t.Errorf("got %+v, want %+v", got, want)
+	}
+}

@@ -161,8 +161,8 @@ func (in *Installation) checkDataKeys(ctx context.Context, c wire.Resource[spec.
 // describeOfflineWait explains a wait that needs nothing from the operator, given a shard's stored keyring.Roster.
 // It returns "" unless all nodes that lack the master key are offline.
 //
-// That is the normal case without replicas, where a restart replaces the node. The primary cannot tell its predecessor
-// from a partitioned node, which must not return to a log that it cannot decrypt.
+// Unless the control plane has seen such a node exit, it may only be partitioned, and must not return to a log that it
+// cannot decrypt.
 func describeOfflineWait(stored, masterKey string, now time.Time) string {
 	known := keyring.NewRoster("", 0)
 	if known.Restore(stored) != nil {
@@ -182,7 +182,7 @@ func describeOfflineWait(stored, masterKey string, now time.Time) string {
 	if last.ID == "" {
 		return ""
 	}
-	return fmt.Sprintf("until %s UTC, in case node %s returns with the former master key. This is normal after a node was replaced, "+
-		"as in every cluster without replicas, and does not affect clients. The rotation then finishes by itself, even if you interrupt this command: repeat it to check",
+	return fmt.Sprintf("until %s UTC, in case node %s returns with the former master key. This is normal after a node was lost, "+
+		"and does not affect clients. The rotation then finishes by itself, even if you interrupt this command: repeat it to check",
 		last.OfflineUntil.UTC().Format(time.TimeOnly), last.ID)
 }

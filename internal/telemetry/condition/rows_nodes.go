@@ -121,7 +121,7 @@ var nodeRows = []Row{
 		Code:   EncryptionBlocked,
 		Area:   AreaNodes,
 		Levels: []Level{{Severity: Warning, When: "A node cannot start encrypting the log, or cannot switch to a new data key."}},
-		Impact: "Nothing. The log stays under its former key, or unencrypted if it had none.",
+		Impact: "Nothing. The log stays under its former key. If it had none, writes are stored in clear text.",
 		Advice: "Make sure that every server can reach the bucket and use the cluster's master key.",
 		Steps: []string{
 			"Do not restart nodes. Run `redoubt status --cluster {cluster}`, which shows what the node is waiting for.",
