@@ -1,6 +1,7 @@
 package provider
 
 import (
+	"context"
 	"fmt"
 
 	"github.com/hashicorp/terraform-plugin-framework/resource/schema"
@@ -8,6 +9,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/resource/schema/int64planmodifier"
 	"github.com/hashicorp/terraform-plugin-framework/resource/schema/planmodifier"
 	"github.com/hashicorp/terraform-plugin-framework/resource/schema/stringplanmodifier"
+	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"github.com/redoubtdb/redoubt/control/spec"
 )
@@ -23,7 +25,7 @@ func clusterKeys() map[string]schema.Attribute {
 			PlanModifiers: []planmodifier.String{stringplanmodifier.UseStateForUnknown()}},
 		"encrypt_snapshots": schema.BoolAttribute{Optional: true, Computed: true,
 			MarkdownDescription: "Whether to encrypt snapshots with `kms_key_arn` too, for an untrusted bucket. They are then no longer plain RDB files. " +
-				"Default for a cluster with a key: that of its source, or else true if the installation's defaults are version 2. Removing the argument keeps the current value.",
+				"Default for a cluster with a key: that of its source, or else true if the installation's defaults are version 2. Adding a key to a cluster of that version also turns it on. Removing the argument keeps the current value.",
 			PlanModifiers: []planmodifier.Bool{boolplanmodifier.UseStateForUnknown()}},
 		"ca_generation": schema.Int64Attribute{Optional: true, Computed: true,
 			MarkdownDescription: "Increase this number to rotate the cluster's certificate authority. After the apply, `ca_certificate` contains both the old " +
@@ -40,6 +42,29 @@ func (m *clusterModel) readKeys(r *reader, c *spec.Cluster) {
 	if c.KMSKeyARN == "" {
 		r.unknown["encrypt_snapshots"] = true // whether there is a key for it, the control plane knows
 	}
+}
+
+// planFirstKey leaves encrypt_snapshots open for a cluster that gets its first key, because the default depends on
+// the cluster's defaults version, which is not in the state.
+func planFirstKey(state, plan, config *clusterModel) {
+	if state.KMSKeyARN.IsNull() && !config.KMSKeyARN.IsNull() && config.EncryptSnapshots.IsNull() {
+		plan.EncryptSnapshots = types.BoolUnknown()
+	}
+}
+
+// settleFirstKey decides what planFirstKey has left open. The API cannot, because an update always sends the field.
+func (r *clusterResource) settleFirstKey(ctx context.Context, plan *clusterModel, base, mine *spec.Cluster) error {
+	if !plan.EncryptSnapshots.IsUnknown() {
+		return nil
+	}
+	now, err := r.Clusters.Get(ctx, base.Name)
+	if err != nil {
+		return err
+	}
+	next := now.Spec
+	next.KMSKeyARN = mine.KMSKeyARN
+	mine.EncryptSnapshots = base.EncryptSnapshots || next.FirstKeyEncryptsSnapshots(base)
+	return nil
 }
 
 // authorityGoesBack reports a ca_generation below that which the cluster has.

@@ -11,6 +11,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-testing/tfjsonpath"
 
 	"github.com/redoubtdb/redoubt/control/api"
+	"github.com/redoubtdb/redoubt/control/spec"
 	"github.com/redoubtdb/redoubt/control/token"
 	"github.com/redoubtdb/redoubt/internal/test/oidcstub"
 )
@@ -44,4 +45,18 @@ func TestKeysByAJobsIdentity(t *testing.T) {
 		resource.TestStep{Config: cluster("ca_generation = 0"), PlanOnly: true, ExpectError: words("the cluster is at 1")},
 		resource.TestStep{Config: cluster(`description = "other"`), Check: stored("file:/own false 1 pinned")},
 	)
+}
+
+// Each step also checks that the next plan is empty.
+func TestAddedKeyEncryptsSnapshotsByDefault(t *testing.T) {
+	for _, tc := range []struct {
+		version         int
+		arguments, want string
+	}{{spec.DefaultsV2, "", "true"}, {spec.DefaultsV2, "encrypt_snapshots = false", "false"}, {spec.DefaultsV1, "", "false"}} {
+		c := startControlWith(t, hosts{}, api.Access{DefaultsVersion: tc.version})
+		c.steps(t,
+			resource.TestStep{Config: cluster("")},
+			resource.TestStep{Config: cluster("kms_key_arn = \"file:/own\"\n" + tc.arguments), Check: resource.TestCheckResourceAttr(main, "encrypt_snapshots", tc.want)},
+		)
+	}
 }

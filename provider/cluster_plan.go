@@ -195,6 +195,7 @@ func planChange(state, plan, config *clusterModel, observed []int64, pending boo
 	if config.Parameters.IsNull() {
 		plan.Parameters = state.Parameters
 	}
+	planFirstKey(state, plan, config)
 	asksForPort := !config.Port.IsNull() && isWish(config.Port, observed)
 	if !config.Port.IsNull() && !asksForPort && !state.Port.IsNull() {
 		plan.Port = state.Port

@@ -150,6 +150,9 @@ func (r *clusterResource) Update(ctx context.Context, req resource.UpdateRequest
 		if err := r.settleEngines(ctx, &base, &mine); err != nil {
 			return nil, err
 		}
+		if err := r.settleFirstKey(ctx, &plan, &base, &mine); err != nil {
+			return nil, err
+		}
 		return remote.change(ctx, name, base, mine)
 	})
 	if err != nil {

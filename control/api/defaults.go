@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"net/http"
 	"slices"
 	"strings"
 
@@ -53,6 +54,7 @@ func (a *API) settleDefaults(r *request, was, c *spec.Cluster) error {
 		if was.DefaultsVersion >= spec.DefaultsV2 && !r.given.has(spec.FieldEncryptSnapshots) && !r.omitsFalse() {
 			c.EncryptSnapshots = was.EncryptSnapshots // the body that has created a cluster must not end its encryption
 		}
+		encryptSnapshotsWithFirstKey(r, was, c)
 	}
 	if c.DefaultsVersion == was.DefaultsVersion && len(c.Inherit) == len(was.Inherit) {
 		return nil
@@ -66,6 +68,19 @@ func (a *API) settleDefaults(r *request, was, c *spec.Cluster) error {
 		return nil
 	}
 	return wrongPhase("some control planes are too old for defaults_version: first upgrade " + strings.Join(old, ", "))
+}
+
+// encryptSnapshotsWithFirstKey gives a cluster that gets its first key the default of one that is created with a key.
+func encryptSnapshotsWithFirstKey(r *request, was, c *spec.Cluster) {
+	if !c.FirstKeyEncryptsSnapshots(was) || r.given.has(spec.FieldEncryptSnapshots) {
+		return
+	}
+	// A released provider has planned false. A PATCH of any version omits only what the user has left open.
+	if r.Method == http.MethodPut && r.omitsFalse() {
+		r.warn(plainForOldClient)
+		return
+	}
+	c.EncryptSnapshots = true
 }
 
 // giveDefaults fills in what a new cluster's request has left open: from its source if it has one, and otherwise from

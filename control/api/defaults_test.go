@@ -56,6 +56,19 @@ func TestDefaultsOfClusters(t *testing.T) {
 
 	a = apitest.StartWith(t, api.Access{DefaultsVersion: spec.DefaultsV2})
 	expect("2 false", "", `POST clusters {"name":"keyless"`)
+	expect("2 false", "", `PATCH clusters/keyless {"version":1,"description":"still"`)
+
+	for i, c := range []struct{ version, agent, method, fields, want string }{
+		{"2", "redoubt/devel", "PATCH", "", "2 true"},
+		{"2", "curl/8", "PUT", "", "2 true"},
+		{"2", "redoubt/devel", "PATCH", `,"encrypt_snapshots":false`, "2 false"},
+		{"2", provider, "PUT", "", "2 false"},
+		{"1", "redoubt/devel", "PATCH", "", "1 false"},
+	} {
+		expect(c.version+" false", "", fmt.Sprintf(`POST clusters {"name":"added%d","defaults_version":%s`, i, c.version))
+		expect(c.want, c.agent, fmt.Sprintf(`%s clusters/added%d {"version":1,"kms_key_arn":"file:/key"%s`, c.method, i, c.fields))
+	}
+	expect("2 false", "", `PATCH clusters/added2 {"version":2,"kms_key_arn":"file:/second"`)
 }
 
 func TestFoundingGivesItsDefaultsAndTheControlPlanesKey(t *testing.T) {

@@ -32,6 +32,11 @@ func CheckKMSKey(key string) error {
 	return nil
 }
 
+// FirstKeyEncryptsSnapshots reports whether the update from was to c turns EncryptSnapshots on by default.
+func (c *Cluster) FirstKeyEncryptsSnapshots(was *Cluster) bool {
+	return was.KMSKeyARN == "" && c.KMSKeyARN != "" && c.DefaultsVersion >= DefaultsV2
+}
+
 // EncryptionKey is KMSKeyARN as --encryption-key takes it; "" for none.
 func (c *Cluster) EncryptionKey() string {
 	if c.KMSKeyARN == "" || strings.HasPrefix(c.KMSKeyARN, keyFilePrefix) {

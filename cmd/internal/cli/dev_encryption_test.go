@@ -181,3 +181,16 @@ func TestDevKeepsPlainSnapshotsIfAsked(t *testing.T) {
 		t.Error("the key has overridden --encrypt-snapshots=false")
 	}
 }
+
+// Without replicas, the node is replaced by one with the key, which must not wait for its predecessor.
+func TestKeyAddedToAManagedClusterIsInUseWhenTheUpdateEnds(t *testing.T) {
+	l := startLaptopWith(t, nil)
+	l.cli("cluster", "create", "app", "--node-memory", "64MiB", "--acl-name", "open-access", "--num-replicas-per-shard", "0", "--tls-enabled=false", "--wait")
+	l.cli("cluster", "update", "app", "--kms-key-arn", keytest.File(t), "--wait")
+	if info, err := l.primary("app").Info(t.Context(), "everything").Result(); !strings.Contains(info, "encryption_data_key:1") {
+		t.Errorf("the log is not encrypted: %v\n%s", err, info)
+	}
+	if out := l.cli("cluster", "show", "app", "--json"); !strings.Contains(out, `"encrypt_snapshots": true`) {
+		t.Errorf("the key does not imply encrypted snapshots: %s", out)
+	}
+}

@@ -91,7 +91,8 @@ func (c Change) protection(l *list) {
 	switch {
 	case was.KMSKeyARN == is.KMSKeyARN:
 	case was.KMSKeyARN == "":
-		l.addIrreversible(wire.EffectChange, "kms_key_arn", "The log is encrypted from now on, so the cluster will always need a key.")
+		l.addIrreversible(wire.EffectChange, "kms_key_arn", "The log is encrypted once this update has finished, so the cluster will always need a key. "+
+			"Older snapshots and log segments stay readable without it: to remove them, see docs/operating/rotation.md#add-a-key-to-a-cluster.")
 	default:
 		l.add(wire.EffectChange, "kms_key_arn", "The key changes. Keep %s, because data that was written under it still needs it.", was.KMSKeyARN)
 	}

@@ -69,7 +69,7 @@ func TestOfChange(t *testing.T) {
 		"CA":                 {func(c *Change) { c.After.CAGeneration++ }, "close!", "cannot be undone"},
 		"other port":         {func(c *Change) { c.Status.ClusterEndpoint.Port, c.After.EndpointPorts = 7000, []int{7001} }, "close", "7001"},
 		"same port":          {func(c *Change) { c.Status.ClusterEndpoint.Port, c.After.EndpointPorts = 7000, []int{7000} }, "", ""},
-		"first key":          {func(c *Change) { c.After.KMSKeyARN = "file:/b" }, "restart change!", "always need a key"},
+		"first key":          {func(c *Change) { c.After.KMSKeyARN = "file:/b" }, "restart change!", "always need a key. Older snapshots and log segments stay readable"},
 		"other key":          {func(c *Change) { c.Before.KMSKeyARN, c.After.KMSKeyARN = "file:/a", "file:/b" }, "restart change", "Keep file:/a"},
 		"plain snapshots":    {func(c *Change) { c.Before.EncryptSnapshots = true }, "risk restart", "not encrypted"},
 		"upgrade":            {func(c *Change) { c.After.EngineVersion = "1.3.0" }, "restart change", "finalized"},

@@ -175,7 +175,7 @@ func clusterFlags(f *pflag.FlagSet) {
 	f.String("snapshot-window", "", "daily window for scheduled snapshots in UTC, such as 05:00-09:00 (default: one hour during the night)")
 	f.String("maintenance-window", "", "weekly window in UTC, such as sun:23:00-mon:01:30; accepted for compatibility with aws_memorydb_cluster and delays nothing, but must not overlap --snapshot-window; to prevent automatic upgrades, set --upgrade-policy to pinned (default: one hour during the night)")
 	f.String("kms-key-arn", "", "key that encrypts the log: an AWS KMS key ARN, or file:PATH present on every host; it can be changed but not removed")
-	f.Bool("encrypt-snapshots", false, "also encrypt snapshots with that key, so they are no longer plain RDB files (default for a new cluster: its source's, or on from --defaults-version 2)")
+	f.Bool("encrypt-snapshots", false, "also encrypt snapshots with that key, so they are no longer plain RDB files (default for a new cluster or a first key: the source's, or on from --defaults-version 2)")
 	f.Int("defaults-version", 0, "1, or 2 to leave room for the program in maxmemory and keep the primary near etcd's leader (default for a new cluster: its source's, or the installation's)")
 	f.IntSlice("endpoint-ports", nil, "ports for the primary, for readers and for Sentinel clients, or one port in cluster mode; a change closes the endpoint's connections")
 	f.String("mirror-store", "", "the other region's store, by its name in the control plane's --mirror-store; none or an empty value stops the mirror")
