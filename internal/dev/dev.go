@@ -115,7 +115,7 @@ func (d *Dev) start(ctx context.Context) error {
 		d.startPrivate, d.startAudit, d.startS3, d.startEtcd,
 		d.markEmptyCluster, d.recover, d.importData, d.checkSeeded, d.startPair, d.findShards, d.begin,
 		d.startTLS, d.chooseEndpoint, d.makeNodes, d.startMetrics,
-		d.findClearSnapshots, d.encryptLogs, d.runNodes, d.startControl, d.finishSeeding,
+		d.findClearSnapshots, d.encryptLogs, d.runNodes, d.startControl, d.findClearClusters, d.finishSeeding,
 	} {
 		if err := step(ctx); err != nil {
 			return err

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/redoubtdb/redoubt/control/store"
 	"github.com/redoubtdb/redoubt/internal/base/backoff"
 	"github.com/redoubtdb/redoubt/internal/control/keywrap"
 	"github.com/redoubtdb/redoubt/internal/crypto/keyring"
@@ -118,10 +119,14 @@ func (d *Dev) awaitStandbyKey(ctx context.Context, shard int) error {
 	}
 }
 
-// ClearText is what the first cluster stored without encryption, although it is now encrypted.
+// ClearText is what is stored without encryption, although there is a master key.
 type ClearText struct {
-	Log       bool     // this start has added the key to an existing log
-	Snapshots []string // by name
+	Log       bool     // this start has added the key to the first cluster's existing log
+	Snapshots []string // of the first cluster, by name
+	// Clusters are the managed clusters without a key. Each follows its own spec, so it stays unencrypted until an
+	// update sets its kms_key_arn, for example to KeyARN.
+	Clusters []string
+	KeyARN   string
 }
 
 // findClearSnapshots lists the unencrypted snapshots, if new ones are encrypted.
@@ -139,6 +144,30 @@ func (d *Dev) findClearSnapshots(ctx context.Context) error {
 		}
 	}
 	return nil
+}
+
+// findClearClusters lists the managed clusters that the master key does not encrypt.
+func (d *Dev) findClearClusters(ctx context.Context) error {
+	if d.keys.master == nil || !d.cfg.Control {
+		return nil
+	}
+	resources := store.Attach(d.etcd.client, store.Options{})
+	d.clearText.KeyARN = d.keys.ofNewClusters()
+	for after := ""; ; {
+		page, more, err := resources.Clusters.List(ctx, after, 100)
+		if err != nil {
+			return fmt.Errorf("dev: %w", err)
+		}
+		for _, c := range page {
+			after = c.Spec.Name
+			if c.Spec.KMSKeyARN == "" && c.Deleting == nil {
+				d.clearText.Clusters = append(d.clearText.Clusters, c.Spec.Name)
+			}
+		}
+		if !more {
+			return nil
+		}
+	}
 }
 
 // ClearText returns what was found at the start.

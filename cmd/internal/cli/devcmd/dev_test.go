@@ -25,3 +25,11 @@ func TestBannerNamesWhatIsStillInClearText(t *testing.T) {
 	clitest.WantContains(t, "snapshots", clearTextAdvice(dev.ClearText{Snapshots: []string{"a", "b"}}, "d"), "2 snapshots (a, b)", gc)
 	clitest.WantContains(t, "only the log", clearTextAdvice(dev.ClearText{Log: true}, "d"), "the log from before the key", gc)
 }
+
+func TestBannerNamesTheClustersWithoutAKey(t *testing.T) {
+	if got := clearClustersAdvice(dev.ClearText{KeyARN: "file:/k"}, "d"); got != "" {
+		t.Errorf("without such clusters: %s", got)
+	}
+	got := clearClustersAdvice(dev.ClearText{Clusters: []string{"app", "shop"}, KeyARN: "file:/k"}, "d")
+	clitest.WantContains(t, "two clusters", got, "does not encrypt them", "cluster update --dir d app --kms-key-arn file:/k --encrypt-snapshots --wait", " shop --kms-key-arn")
+}

@@ -94,6 +94,7 @@ In another terminal:
 	} else if d.StandbyOf() == "" { // a standby has what the primary region keeps
 		fmt.Fprint(w, clearTextAdvice(d.ClearText(), c.Dir))
 	}
+	fmt.Fprint(w, clearClustersAdvice(d.ClearText(), c.Dir))
 	fmt.Fprint(w, "\nCtrl-C stops it; nothing that was acknowledged is lost, not even by kill -9.\n")
 	if ip := net.ParseIP(c.Bind); e.PasswordFile == "" && c.Settings.Directives == nil && ip != nil && !ip.IsLoopback() {
 		fmt.Fprintf(w, "\nWarning: on %s only local clients are accepted while there is no password; set --requirepass.\n", c.Bind)
@@ -115,6 +116,22 @@ These commands keep the current data, and delete ALL older snapshots and restore
   %[2]s snapshot gc%[3]s --keep-snapshots 1 --log-retention 0 --delete-named
 Older writes can remain in etcd/ and in the next segment. A copy made with --from-dir has no clear text.
 `, what, output.ProgramName(), flags.DirArg(dir))
+}
+
+// clearClustersAdvice names the managed clusters without a key, with the command that encrypts each. It is empty if
+// there are none.
+func clearClustersAdvice(found dev.ClearText, dir string) string {
+	if len(found.Clusters) == 0 {
+		return ""
+	}
+	var b strings.Builder
+	b.WriteString("\nWarning: these clusters were created without a key, and --encryption-key does not encrypt them. To do so, run:\n")
+	for _, c := range found.Clusters {
+		// --encrypt-snapshots is not implied under version 1 of the defaults.
+		fmt.Fprintf(&b, "  %s cluster update%s %s --kms-key-arn %s --encrypt-snapshots --wait\n",
+			output.ProgramName(), flags.DirArg(dir), c, output.ShellQuote(found.KeyARN))
+	}
+	return b.String()
 }
 
 // connectAdvice tells applications where to connect. primary is the address of the primary port, or "" if there is none.
