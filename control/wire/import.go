@@ -75,7 +75,7 @@ type Import struct {
 	Bytes          int64  `json:"bytes"`
 	BytesPerSecond int64  `json:"bytes_per_second"`
 	LagBytes       int64  `json:"lag_bytes"`
-	// Notes say what was compared and what was left out, once it is switched.
+	// Notes say what was compared and what was left out, once it is switched. Once it is canceled, they say what became of the data.
 	Notes []string `json:"notes,omitempty"`
 	// PausedUntil is when the sources take writes again.
 	PausedUntil time.Time `json:"paused_until,omitzero"`

@@ -179,10 +179,25 @@ func endedElsewhere(i *store.Import) *wire.Event {
 	return failed(i, "the import was ended directly on the cluster, which now accepts writes and no longer follows the sources")
 }
 
-func canceled(i *store.Import) *wire.Event {
+// discarded is for a cancellation that has deleted the copy.
+func discarded(i *store.Import) *wire.Event {
+	return canceled(i, "the copied data was deleted, so the cluster is empty and accepts writes")
+}
+
+// nothingToDiscard is for a cancellation that has found no import in the cluster.
+func nothingToDiscard(i *store.Import) *wire.Event {
+	if i.Begun || i.Keys > 0 || i.Bytes > 0 {
+		// It was ended directly, with or without its data, or by an attempt whose outcome was not stored.
+		return canceled(i, "it had already ended in the cluster, which accepts writes and may have data")
+	}
+	return canceled(i, "nothing was imported, and the cluster's data is unchanged")
+}
+
+func canceled(i *store.Import, effect string) *wire.Event {
 	end(i, wire.ImportCanceled)
 	i.Begun, i.Keys, i.LagBytes = false, 0, 0
-	return normal("ImportCanceled", "the import was canceled, and the cluster accepts writes")
+	i.Notes = []string{effect}
+	return normal("ImportCanceled", "the import was canceled: "+effect)
 }
 
 func failed(i *store.Import, why string) *wire.Event {

@@ -2,6 +2,7 @@ package imports
 
 import (
 	"errors"
+	"strings"
 	"testing"
 	"time"
 
@@ -68,6 +69,30 @@ func TestResolvedAddressesAreJudged(t *testing.T) {
 	for address, want := range map[string]error{"10.0.0.1:6379": nil, "169.254.1.1:80": spec.ErrImportAddress, "[fe80::1%eth0]:80": spec.ErrImportAddress} {
 		if err := mayDial("tcp", address, nil); !errors.Is(err, want) {
 			t.Errorf("%s: %v", address, err)
+		}
+	}
+}
+
+func TestCancellationSaysWhatBecameOfTheData(t *testing.T) {
+	for _, c := range []struct {
+		asked  store.Import
+		answer error
+		want   string
+	}{
+		{store.Import{}, importer.ErrNoImport, "nothing was imported, and the cluster's data is unchanged"},
+		{store.Import{}, importer.ErrNotEmpty, "nothing was imported"},
+		{store.Import{Begun: true}, nil, "the cluster is empty"},
+		{store.Import{Begun: true}, importer.ErrNoImport, "may have data"},
+		{store.Import{Import: wire.Import{Keys: 1}}, importer.ErrNoImport, "may have data"},
+	} {
+		i := &c.asked
+		result, err := (&attempt{asked: i}).afterCancel(t.Context(), c.answer)
+		if err != nil {
+			t.Fatal(err)
+		}
+		event := result(i)
+		if i.Phase != wire.ImportCanceled || !strings.Contains(i.Notes[0], c.want) || !strings.Contains(event.Message, c.want) {
+			t.Errorf("after %v: %s, %q, want %q", c.answer, i.Phase, i.Notes, c.want)
 		}
 	}
 }

@@ -130,7 +130,7 @@ func (a *attempt) carryOut(ctx context.Context) (outcome, error) {
 	err := a.reach(ctx)
 	switch never := !a.asked.Begun && (errors.Is(err, observer.ErrTooOld) || errors.Is(err, errNotCreated)); {
 	case never && a.asked.Phase == wire.ImportCanceling:
-		return canceled, nil
+		return nothingToDiscard, nil
 	case never:
 		return failure(err), nil
 	case err != nil:
@@ -138,11 +138,9 @@ func (a *attempt) carryOut(ctx context.Context) (outcome, error) {
 	case a.asked.InDoubt:
 		return a.settle(ctx)
 	case a.asked.Phase == wire.ImportCanceling:
-		return a.open(ctx, true, canceled)
+		return a.afterCancel(ctx, importer.End(ctx, a.target(), true))
 	case a.asked.Phase == wire.ImportOpening:
-		return a.open(ctx, false, func(i *store.Import) *wire.Event {
-			return switched(i, "opened by force: the sources were neither paused nor compared")
-		})
+		return afterForce(ctx, importer.End(ctx, a.target(), false))
 	}
 	return a.follow(ctx)
 }
@@ -162,19 +160,36 @@ func (a *attempt) settle(ctx context.Context) (outcome, error) {
 	}, err
 }
 
-func (a *attempt) open(ctx context.Context, discard bool, done outcome) (outcome, error) {
-	switch err := importer.End(ctx, a.target(), discard); {
-	case err == nil, errors.Is(err, importer.ErrNoImport):
-		return done, nil
-	case ctx.Err() != nil || !importer.Permanent(err) || errors.Is(err, importer.ErrResharding):
+// afterCancel returns the outcome of a cancellation, to which the cluster has answered err.
+func (a *attempt) afterCancel(ctx context.Context, err error) (outcome, error) {
+	switch {
+	case err == nil:
+		return discarded, nil
+	case errors.Is(err, importer.ErrNoImport):
+		return nothingToDiscard, nil
+	case mayPass(ctx, err):
 		return nil, err
-	case discard && !a.asked.Begun: // the cluster refuses imports, so it has none to drop
-		return done, nil
-	case discard:
-		return failure(err), nil
-	default:
-		return func(i *store.Import) *wire.Event { return notSwitched(i, err.Error()) }, nil
+	case !a.asked.Begun: // the cluster refuses imports, so it has none to drop
+		return nothingToDiscard, nil
 	}
+	return failure(err), nil
+}
+
+// afterForce returns the outcome of a forced switch, to which the cluster has answered err.
+func afterForce(ctx context.Context, err error) (outcome, error) {
+	switch {
+	case err == nil, errors.Is(err, importer.ErrNoImport):
+		return func(i *store.Import) *wire.Event {
+			return switched(i, "opened by force: the sources were neither paused nor compared")
+		}, nil
+	case mayPass(ctx, err):
+		return nil, err
+	}
+	return func(i *store.Import) *wire.Event { return notSwitched(i, err.Error()) }, nil
+}
+
+func mayPass(ctx context.Context, err error) bool {
+	return ctx.Err() != nil || !importer.Permanent(err) || errors.Is(err, importer.ErrResharding)
 }
 
 func (a *attempt) follow(ctx context.Context) (outcome, error) {

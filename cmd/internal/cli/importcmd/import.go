@@ -89,7 +89,7 @@ To import files, use "redoubt snapshot import".
 	f.BoolVar(&o.config.Scan, "scan", false, "copy with SCAN without trying PSYNC")
 	f.StringVar(&o.config.TempDir, "temp-dir", "", "directory that buffers received data until it is applied (default: the system's temporary directory)")
 	f.BoolVar(&o.end, "end", false, "finish an import whose source is lost: keep the data received so far and enable writes")
-	f.BoolVar(&o.abort, "cancel", false, "cancel an import: delete the data received so far and enable writes on the empty cluster")
+	f.BoolVar(&o.abort, "cancel", false, "cancel an import: delete the data received so far and enable writes")
 	flags.AddAlias(f, "abort", "cancel")
 	f.BoolVar(&o.background, "background", false, "let the control plane run the import, and return once it has connected to the source")
 	f.BoolVar(&o.status, "status", false, "show the phase, keys, throughput and lag of the control plane's import")
@@ -244,8 +244,11 @@ func (o *options) run(ctx context.Context, cmd *cobra.Command) error {
 	return err
 }
 
+const endedText = "The import has ended. The cluster accepts writes, but lacks any data that had not arrived from the source."
+
+// printEnded reports a successful importer.End, which fails if the cluster has no import.
 func (o *options) printEnded(cmd *cobra.Command) error {
-	text := "The import has ended. The cluster accepts writes, but lacks any data that had not arrived from the source."
+	text := endedText
 	if o.abort {
 		text = "The import was aborted. The cluster is empty and accepts writes."
 	}

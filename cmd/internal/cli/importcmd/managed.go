@@ -3,6 +3,7 @@ package importcmd
 import (
 	"context"
 	"fmt"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -12,6 +13,7 @@ import (
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/target"
 	"github.com/redoubtdb/redoubt/control/wire"
 	"github.com/redoubtdb/redoubt/internal/base/moment"
+	"github.com/redoubtdb/redoubt/internal/base/printable"
 )
 
 func (o *options) verb() target.Verb {
@@ -50,17 +52,45 @@ func (o *options) controlPlaneImports(cmd *cobra.Command, s *target.Session, _ [
 // runManaged lets the control plane do the work.
 func (o *options) runManaged(cmd *cobra.Command, s *target.Session) error {
 	call := managed.For(cmd, s, o.timeout)
+	if (o.end || o.abort) && !*o.asJSON {
+		return o.endManaged(cmd, s, call)
+	}
 	now, err := o.request(cmd.Context(), s, call)
-	switch {
-	case err != nil:
+	if err != nil {
 		return err
-	case (o.end || o.abort) && !*o.asJSON:
-		return o.printEnded(cmd)
 	}
 	return call.PrintImport(now, managed.ImportCommands{
 		Show:   "redoubt import --status --cluster",
 		Switch: "redoubt import --switch --cluster", SwitchStopped: "redoubt import --switch --writers-stopped --cluster",
 	})
+}
+
+// endManaged ends or cancels the control plane's import, and says what became of the data.
+func (o *options) endManaged(cmd *cobra.Command, s *target.Session, call managed.Call) error {
+	before, err := call.Import()
+	if err != nil {
+		return err
+	}
+	now, err := o.request(cmd.Context(), s, call)
+	if err != nil {
+		return err
+	}
+	_, err = fmt.Fprintln(cmd.OutOrStdout(), describeEnd(before.Phase, now))
+	return err
+}
+
+// describeEnd says what a request has done to an import that was in a phase before.
+func describeEnd(before wire.ImportPhase, now *wire.Import) string {
+	switch {
+	case before == now.Phase: // applications may have written since
+		return fmt.Sprintf("The import was already %s at %s, so nothing was changed.", now.Phase, moment.Format(now.Updated))
+	case now.Phase == wire.ImportSwitched:
+		return endedText
+	case len(now.Notes) == 0 || now.Notes[0] == "": // an older control plane does not say whether it has deleted anything
+		return "The import was aborted. Any data that it had copied was deleted."
+	}
+	effect := printable.Line(now.Notes[0])
+	return "The import was aborted. " + strings.ToUpper(effect[:1]) + effect[1:] + "."
 }
 
 func (o *options) request(ctx context.Context, s *target.Session, call managed.Call) (now *wire.Import, err error) {
