@@ -140,6 +140,13 @@ func TestProbeSeesAnImportWithoutItsImporter(t *testing.T) {
 
 	talk(t, p.node).Get("IMPORT RESUME")
 	p.await(insight.Importing)
+
+	notice := talk(t, p.node)
+	notice.Get("CLIENT SETNAME " + insight.SourceLostClient)
+	p.await(insight.ImportSourceLost)
+
+	notice.Conn.Close()
+	p.await(insight.Importing)
 }
 
 func TestProbeSeesABusyScript(t *testing.T) {

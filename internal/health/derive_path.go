@@ -175,7 +175,7 @@ func (s subject) checkRefusals(c Cluster, primary Node, witnesses []witness) {
 	}
 	switch o, answered := writes.Outcome, primary.Answer.Vitals != nil; {
 	case o == insight.MaxClients, o == insight.WritesStopped:
-	case o == insight.ImportStalled:
+	case o == insight.ImportStalled, o == insight.ImportSourceLost:
 		s.checkStalledImport(writes)
 	case s.leftByOutage(writes):
 		s.awaitProbes()
@@ -195,13 +195,20 @@ func (s subject) checkRefusals(c Cluster, primary Node, witnesses []witness) {
 	}
 }
 
-// checkStalledImport reports an import whose importer is gone. Nothing opens the shard until an operator acts.
+// checkStalledImport reports an import whose importer or source is gone. Nothing opens the shard until an operator acts.
 func (s subject) checkStalledImport(writes insight.Verdict) {
 	if writes.For < condition.ImportGrace {
 		return
 	}
+	const giveUp = "If the source is gone for good, `redoubt import --cluster {cluster} --end` accepts writes with the copied data, and `--cancel` without it."
+	if writes.Outcome == insight.ImportSourceLost {
+		s.advise(condition.WritesStopped, warning, "writes to "+s.part+" are stopped by an import that cannot reach its source, so reads may be stale",
+			"The import continues when the source is back. "+giveUp)
+		return
+	}
+	// An importer that starts again connects only once its source answers.
 	s.advise(condition.WritesStopped, critical, "writes to "+s.part+" are stopped by an unfinished import, and no importer is connected",
-		"To continue, repeat the `redoubt import` command that began it. To delete the copied data and accept writes, run `redoubt import --cluster {cluster} --cancel`.")
+		"To continue, check that the source is reachable, and repeat the `redoubt import` command that began it. "+giveUp)
 }
 
 // withShard completes the advice to fail over, which a sharded cluster refuses without a shard.

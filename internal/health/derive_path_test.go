@@ -80,6 +80,10 @@ func pathCases() []deriveCase {
 		{"probed standby", "", func(f *fixture) { f.refusing(insight.Standby) }},
 		{"probed import", "", func(f *fixture) { f.refusing(insight.Importing) }},
 		{"importer reconnects", "", func(f *fixture) { f.refusing(insight.ImportStalled) }},
+		{"source reconnects", "", func(f *fixture) { f.refusing(insight.ImportSourceLost) }},
+		{"import without its source", "warning WritesStopped shop", func(f *fixture) {
+			f.refusing(insight.ImportSourceLost).primary.Vitals.Writes.For = condition.ImportGrace
+		}},
 		{"abandoned import", "critical WritesStopped shop", func(f *fixture) {
 			f.refusing(insight.ImportStalled).primary.Vitals.Writes.For = condition.ImportGrace
 		}},

@@ -33,7 +33,7 @@ func (v *Viewer) Importing(ctx context.Context, cluster string) (state wire.Dire
 		case a.Vitals == nil: // the health check reports a primary that does not answer
 		case a.Vitals.Writes.Outcome == insight.ImportStalled:
 			return wire.DirectImportStalled, nil
-		case a.Vitals.Writes.Outcome == insight.Importing:
+		case a.Vitals.Writes.Outcome == insight.Importing, a.Vitals.Writes.Outcome == insight.ImportSourceLost:
 			state = wire.DirectImportRunning
 		}
 	}

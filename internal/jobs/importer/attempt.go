@@ -57,8 +57,14 @@ func (im *importer) attempt(ctx context.Context) (Result, error) {
 		if a.discovered != nil {
 			g.Go(func() error { return a.watchPrimaries(ctx) })
 		}
+		for _, shard := range a.target.shards {
+			g.Go(func() error { return a.announceLostSources(ctx, shard) })
+		}
 		for _, s := range a.sources {
-			problem := func(err error) { a.meter.problem(s.name, atSource(s.Server, err)) }
+			problem := func(err error) {
+				s.lost.Store(err != nil)
+				a.meter.problem(s.name, atSource(s.Server, err))
+			}
 			g.Go(func() error { return atSource(s.Server, s.link.Run(ctx, s.connect, problem)) })
 			g.Go(func() error { return atSource(s.Server, s.watch(ctx, &bystander{a: a, s: s})) })
 			g.Go(func() error { return atSource(s.Server, a.follow(ctx, s)) })

@@ -32,6 +32,7 @@ type source struct {
 	indexes       sourceIndexes
 	catalogUnsent atomic.Bool // so the next importer cannot resume
 
+	lost   atomic.Bool  // its link is broken
 	keys   atomic.Int64 // that it has
 	copied atomic.Int64 // keys that have been sent
 	whole  atomic.Bool  // all of them are committed

@@ -103,7 +103,7 @@ var nodeRows = []Row{
 		Area: AreaNodes,
 		Levels: []Level{
 			{Severity: Critical, When: "An export has stopped the cluster's writes, to switch to another server. Or an unfinished import has had no importer for " + Span(ImportGrace) + "."},
-			{Severity: Warning, When: "A standby has an export's stop from its source. Follow the steps in the primary region."},
+			{Severity: Warning, When: "An import has not reached its source for " + Span(ImportGrace) + ". Or a standby has an export's stop from its source: follow the steps in the primary region."},
 		},
 		Impact: "Writes to this cluster wait or fail. After an export's switch, reads fail too, except on the reader port or after `READONLY`, where they lack the target's newer writes.",
 		Steps: []string{

@@ -10,8 +10,8 @@ const (
 	InterruptionsPerMinute = 3
 	// RefusalGrace is how long every probe must have failed. A failover or the restart of a relay takes less.
 	RefusalGrace = 8 * time.Second
-	// ImportGrace is how long an import must have had no importer. A running one connects again sooner, after a
-	// failover or between two attempts.
+	// ImportGrace is how long an import must have had no importer, or no link to a source. A running one connects
+	// again sooner, after a failover or between two attempts.
 	ImportGrace = time.Minute
 	// LinkGrace is how long a running server must not have answered another.
 	LinkGrace = 20 * time.Second

@@ -29,6 +29,13 @@ const (
 	Refused       Outcome = "refused" // for any other reason
 )
 
+// ImportSourceLost is the refusal of a node whose importer is connected, but has lost the link to a source.
+const ImportSourceLost Outcome = "import_source_lost"
+
+// SourceLostClient is the name of a connection that an importer keeps open to each primary while it has lost the link
+// to a source. Older nodes take it for any other client.
+const SourceLostClient = "redoubt-import-source-lost"
+
 // The failures on the way to a node.
 const (
 	Down             Outcome = "down"        // the port is closed or silent, or belongs to another program

@@ -42,6 +42,8 @@ func dryRunWrite(e *Engine, now int64) (insight.Outcome, error) {
 		return insight.WritesStopped, bulk.WriteRefusal(e.ks)
 	case e.ks.Import() != nil && !hasImporter(e):
 		return insight.ImportStalled, bulk.WriteRefusal(e.ks)
+	case e.ks.Import() != nil && importerLostSource(e):
+		return insight.ImportSourceLost, bulk.WriteRefusal(e.ks)
 	case e.ks.Import() != nil:
 		return insight.Importing, bulk.WriteRefusal(e.ks)
 	case e.beyondMemory() && !couldMakeRoom(e, now):
@@ -64,6 +66,17 @@ func dryRunWrite(e *Engine, now int64) (insight.Outcome, error) {
 func hasImporter(e *Engine) bool {
 	for s := range e.clients {
 		if e.importer.IsWriter(bulkClient{s}) {
+			return true
+		}
+	}
+	return false
+}
+
+// importerLostSource reports whether an importer says that it has lost a source. Silence would not tell: a source
+// sends nothing while it prepares its snapshot, and the other sources keep sending when one is lost.
+func importerLostSource(e *Engine) bool {
+	for s := range e.clients {
+		if s.name == insight.SourceLostClient {
 			return true
 		}
 	}
