@@ -1587,7 +1587,7 @@ components:
         skipped: {type: integer}
         bytes: {type: integer}
         bytes_per_second: {type: integer}
-        lag_bytes: {type: integer, description: "Bytes of the sources' replication streams that are not committed yet"}
+        lag_bytes: {type: integer, description: "Bytes of the sources' replication streams that are not committed yet. While `problem` is set, the real lag may be larger"}
         notes: {type: array, items: {type: string}, description: "What was compared and what was skipped"}
         paused_until: {$ref: "#/components/schemas/Time"}
         started: {$ref: "#/components/schemas/Time"}

@@ -119,7 +119,11 @@ func (i *Import) String() string {
 	case ImportCopying:
 		text += fmt.Sprintf(", %d of %d keys, %s/s", i.Keys, i.TotalKeys, rate)
 	case ImportFollowing:
-		text += fmt.Sprintf(", %d keys, %s/s, %s behind", i.Keys, rate, bytesize.Size(i.LagBytes).Human())
+		lag := bytesize.Size(i.LagBytes).Human() + " behind"
+		if i.Problem != "" { // the source may have had writes since it last answered
+			lag = "lag unknown"
+		}
+		text += fmt.Sprintf(", %d keys, %s/s, %s", i.Keys, rate, lag)
 	case ImportCopied, ImportSwitched:
 		text += fmt.Sprintf(", %d keys", i.Keys)
 	}

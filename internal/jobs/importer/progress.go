@@ -50,7 +50,11 @@ func (p Progress) String() string {
 	case PhaseCopying, PhaseChecking:
 		text += fmt.Sprintf(": %d of %d keys, %s/s", p.Keys, p.TotalKeys, rate)
 	case PhaseFollowing:
-		text += fmt.Sprintf(": %d keys, %s/s, %s behind", p.TotalKeys, rate, bytesize.Size(p.LagBytes).Human())
+		lag := bytesize.Size(p.LagBytes).Human() + " behind"
+		if p.Problem != "" { // the source may have had writes since it last answered
+			lag = "lag unknown"
+		}
+		text += fmt.Sprintf(": %d keys, %s/s, %s", p.TotalKeys, rate, lag)
 	}
 	if p.Skipped > 0 {
 		text += fmt.Sprintf(", %d skipped", p.Skipped)

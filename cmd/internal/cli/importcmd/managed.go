@@ -53,9 +53,9 @@ func (o *options) controlPlaneImports(cmd *cobra.Command, s *target.Session, _ [
 func (o *options) runManaged(cmd *cobra.Command, s *target.Session) error {
 	call := managed.For(cmd, s, o.timeout)
 	if (o.end || o.abort) && !*o.asJSON {
-		return o.endManaged(cmd, s, call)
+		return o.endManaged(cmd, call)
 	}
-	now, err := o.request(cmd.Context(), s, call)
+	now, err := o.request(call)
 	if err != nil {
 		return err
 	}
@@ -66,12 +66,12 @@ func (o *options) runManaged(cmd *cobra.Command, s *target.Session) error {
 }
 
 // endManaged ends or cancels the control plane's import, and says what became of the data.
-func (o *options) endManaged(cmd *cobra.Command, s *target.Session, call managed.Call) error {
+func (o *options) endManaged(cmd *cobra.Command, call managed.Call) error {
 	before, err := call.Import()
 	if err != nil {
 		return err
 	}
-	now, err := o.request(cmd.Context(), s, call)
+	now, err := o.request(call)
 	if err != nil {
 		return err
 	}
@@ -93,19 +93,16 @@ func describeEnd(before wire.ImportPhase, now *wire.Import) string {
 	return "The import was aborted. " + strings.ToUpper(effect[:1]) + effect[1:] + "."
 }
 
-func (o *options) request(ctx context.Context, s *target.Session, call managed.Call) (now *wire.Import, err error) {
+func (o *options) request(call managed.Call) (now *wire.Import, err error) {
 	switch {
 	case o.status:
-		return s.API.Clusters.Import(ctx, s.Conn.Cluster)
+		return call.Import()
 	case o.abort:
 		return call.CancelImport()
 	case o.end:
 		return call.SwitchImport(wire.SwitchImport{Force: true})
 	case o.switchesOnly:
-		if err := refuseSecondSwitch(ctx, s); err != nil {
-			return nil, err
-		}
-		now, err = call.AwaitImport(wire.ImportFollowing)
+		now, err = awaitFirstSwitch(call)
 	default:
 		in := wire.NewImport{Sources: o.from, SkipUnsupported: o.config.SkipUnsupported, SkipUnsupportedIndexes: o.config.SkipUnsupportedIndexes}
 		now, err = call.StartImport(in, !o.background)
@@ -116,16 +113,16 @@ func (o *options) request(ctx context.Context, s *target.Session, call managed.C
 	return call.SwitchImport(wire.SwitchImport{WritersStopped: o.config.WritersStopped})
 }
 
-// refuseSecondSwitch fails if the control plane's import has been switched already. Its record says nothing about a
-// later import that runs elsewhere, whose source still accepts writes.
-func refuseSecondSwitch(ctx context.Context, s *target.Session) error {
-	now, err := s.API.Clusters.Import(ctx, s.Conn.Cluster)
+// awaitFirstSwitch waits until the control plane's import can be switched, and fails if it has been already. Its record
+// says nothing about a later import that runs elsewhere, whose source still accepts writes.
+func awaitFirstSwitch(call managed.Call) (*wire.Import, error) {
+	now, err := call.Import()
 	if err != nil {
-		return err
+		return nil, err
 	}
 	if now.Phase != wire.ImportSwitched {
-		return nil
+		return call.AwaitReady(now)
 	}
-	return fmt.Errorf("the control plane's import was already switched at %s, so nothing was changed. "+
+	return nil, fmt.Errorf("the control plane's import was already switched at %s, so nothing was changed. "+
 		"To switch a later import, stop it and repeat its command with --switch", moment.Format(now.Updated))
 }

@@ -2,6 +2,7 @@ package managed
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"strings"
@@ -123,7 +124,38 @@ func (c Call) AwaitImport(want wire.ImportPhase) (*wire.Import, error) {
 	defer cancel()
 	p := output.NewProgress(c.cmd.ErrOrStderr(), "waiting")
 	defer p.Done()
-	return c.client.Clusters.WaitImport(ctx, c.cluster, want, func(i *wire.Import) { p.Set("%s", i) })
+	notice := output.RetryNotice(c.cmd.ErrOrStderr())
+	return c.client.Clusters.WaitImport(ctx, c.cluster, want, func(i *wire.Import) {
+		p.Set("%s", i)
+		if i.Problem != "" && !i.Phase.Ended() {
+			notice(errors.New(i.Problem))
+		}
+	})
+}
+
+// AwaitReady waits until the import can be switched. If it cannot be yet, it says so at once.
+func (c Call) AwaitReady(now *wire.Import) (*wire.Import, error) {
+	if !now.Ready() && awaitsSource(now) {
+		fmt.Fprintf(c.cmd.ErrOrStderr(), "Waiting up to %v for the import to follow its source before the switch. It is %s\n", c.waiter.Timeout, now)
+		if now.Problem != "" {
+			fmt.Fprintf(c.cmd.ErrOrStderr(), "If the source is lost, interrupt this command and %s.\n", giveUpImport(now))
+		}
+	}
+	return c.AwaitImport(wire.ImportFollowing)
+}
+
+// awaitsSource reports whether an import is in a phase that only its sources can bring to an end.
+func awaitsSource(i *wire.Import) bool {
+	return i.Phase == wire.ImportConnecting || i.Phase == wire.ImportCopying || i.Phase.Whole()
+}
+
+// giveUpImport names the commands that open a cluster without its sources.
+func giveUpImport(i *wire.Import) string {
+	command := "redoubt import --cluster " + i.Cluster
+	if i.Phase == wire.ImportCopying { // --end refuses a partial copy
+		return "run `" + command + " --cancel` to delete the partial copy"
+	}
+	return "run `" + command + " --end` to keep the copy and accept writes, or `" + command + " --cancel` to delete it"
 }
 
 // ImportCommands are the command lines that continue an import, up to the cluster's name.
@@ -149,7 +181,10 @@ func (c Call) PrintImport(i *wire.Import, run ImportCommands) error {
 		wire.ImportFollowing: run.Switch + " " + i.Cluster,
 		wire.ImportCopied:    "stop the writers, then: " + run.SwitchStopped + " " + i.Cluster,
 		wire.ImportSwitched:  "point your applications at the cluster",
-		wire.ImportFailed:    "fix the cause and start the import again, or cancel it",
+		wire.ImportFailed:    "fix the cause and start the import again, or run `redoubt import --cluster " + i.Cluster + " --cancel`",
+	}
+	if i.Problem != "" && awaitsSource(i) {
+		next[i.Phase] = "the import retries by itself; if the source is lost, " + giveUpImport(i)
 	}
 	return output.Details(c.cmd.OutOrStdout(), append(rows, [2]string{"next", next[i.Phase]}))
 }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"net/http"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -39,4 +40,33 @@ func TestEarlierImportDoesNotPassForADirectOne(t *testing.T) {
 		_, err = c.SwitchImport(wire.SwitchImport{Force: true})
 		clitest.WantContains(t, "a forced switch", fmt.Sprint(err), "nothing was changed")
 	}
+}
+
+func TestImportWithoutItsSourceShowsTheWayOut(t *testing.T) {
+	var problem atomic.Value
+	problem.Store("connection refused")
+	client := clientOf(t, func(w http.ResponseWriter, _ *http.Request) {
+		fmt.Fprintf(w, `{"cluster":"shop","phase":"following","problem":%q}`, problem.Swap(""))
+	})
+	var out, notes strings.Builder
+	cmd := &cobra.Command{}
+	cmd.SetContext(t.Context())
+	cmd.SetOut(&out)
+	cmd.SetErr(&notes)
+	c := Call{cmd, client, &controlapi.Options{JSON: new(false)}, &controlapi.Waiter{Timeout: time.Minute}, "shop"}
+
+	i, err := c.Import()
+	if err != nil {
+		t.Fatal(err)
+	}
+	err = c.PrintImport(i, ImportCommands{Switch: "redoubt import --switch --cluster"})
+	if err != nil || strings.Contains(out.String(), "behind") || strings.Contains(out.String(), "--switch") {
+		t.Errorf("%v, %s", err, &out)
+	}
+	clitest.WantContains(t, "the status", out.String(), "lag unknown", "shop --end", "shop --cancel")
+
+	if _, err := c.AwaitReady(i); err != nil {
+		t.Fatal(err)
+	}
+	clitest.WantContains(t, "the switch", notes.String(), "Waiting up to 1m0s", "connection refused", "shop --end")
 }
