@@ -228,7 +228,8 @@ var inOurWords = strings.NewReplacer(
 	"--from-ca, --to-ca", "ca_certificate, --from-ca", "--temp-dir", "the control plane's --temp-dir",
 	": wait for the resharding to end, or cancel it, and then import", "", ": run the import again", "",
 	"; open them with --end, then point your applications at the cluster", "",
-	"drop it with --cancel", "cancel it", "--cancel", "canceling the import", "--replace", "a new import", "--end", "a forced switch",
+	"--cancel", "`redoubt import --cancel`", "--replace", "a new import after `redoubt import --cancel`",
+	"--end", "`redoubt import --end` (in the API, a switch with force)",
 	"start the cluster's nodes with --databases", "set databases in the cluster's parameter group to",
 	": give it as redis://:password@host, or in a file", "", "; a password alone is written redis://:password@host", "",
 )

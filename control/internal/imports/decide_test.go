@@ -96,3 +96,10 @@ func TestCancellationSaysWhatBecameOfTheData(t *testing.T) {
 		}
 	}
 }
+
+func TestAdviceNamesRealFlags(t *testing.T) {
+	got := brief("the copy is kept: open the cluster with it using --end, or start over with --replace")
+	if !strings.Contains(got, "redoubt import --end") || !strings.Contains(got, "redoubt import --cancel") || strings.Contains(got, "--replace") {
+		t.Error(got)
+	}
+}

@@ -18,6 +18,7 @@ import (
 var (
 	errNoHost   = errors.New("the URL has no host: write redis://[user:password@]host:6379")
 	errHost     = errors.New("the URL's host is not a valid name or IP address: write redis://[user:password@]host:6379, with one host, and an IPv6 address in brackets")
+	errFlag     = errors.New("that is a flag, not a server: if a shell variable should give the URL, check that it is not empty")
 	errPort     = errors.New("the URL's port must be between 1 and 65535")
 	errScheme   = errors.New("the URL must begin with redis://, or rediss:// for TLS")
 	errSocket   = errors.New("a migration cannot use Unix sockets: give the server's TCP address, as redis://host:6379")
@@ -31,7 +32,8 @@ var (
 )
 
 var (
-	hostName = regexp.MustCompile(`^[\pL\pN_.-]+$`)
+	hostName = regexp.MustCompile(`^[\pL\pN_][\pL\pN_-]*(\.[\pL\pN_][\pL\pN_-]*)*\.?$`)
+	zoneName = regexp.MustCompile(`^[\pL\pN_.-]*$`)
 	fileName = regexp.MustCompile(`\.(rdb|aof|gz)$`)
 	// tuning matches query parameters by which client libraries set up their connections. They mean nothing to an import.
 	tuning = regexp.MustCompile(`timeout|retr(y|ies)|backoff|pool|conn|keepalive|health|idle|encoding|decode|protocol|family|client_?name|buffer`)
@@ -46,6 +48,8 @@ func ParseURL(text string) (s Server, err error) {
 	}
 	scheme, after, ok := strings.Cut(rest, "://")
 	switch scheme = strings.ToLower(scheme); {
+	case strings.HasPrefix(rest, "-") && !strings.Contains(rest, "@"):
+		return Server{}, errFlag
 	case !ok && fileName.MatchString(rest):
 		return Server{}, errFile
 	case strings.HasPrefix(rest, "/"), strings.HasPrefix(scheme, "unix:"), ok && (strings.Contains(scheme, "unix") || strings.Contains(scheme, "socket")):
@@ -108,7 +112,7 @@ func parseAddress(text string) (string, error) {
 		return "", errNoHost
 	case host[0] == '[' && host[len(host)-1] == ']':
 		host = host[1 : len(host)-1]
-		if ip, err := netip.ParseAddr(host); err != nil || !hostName.MatchString("_"+ip.Zone()) {
+		if ip, err := netip.ParseAddr(host); err != nil || !zoneName.MatchString(ip.Zone()) {
 			return "", errHost
 		}
 	case !hostName.MatchString(host):

@@ -25,6 +25,7 @@ func TestURLsAsPeopleWriteThem(t *testing.T) {
 		"redis://:sec/ret@h": "%2F", "redis://:secret?@h": "%3F", "redis://:secret%@h": "%25", "redis://h?secret": "parameter 1: not supported", "redis://h?a=%secret": "malformed",
 		"rediss://h?db=0&ssl_cert_reqs=none": "parameter 2: TLS", "rediss://h?ssl=false": "TLS", "unix:///run/secret.sock": "Unix sockets", "/run/redis.sock": "Unix sockets",
 		"redis+sentinel://:secret@h/main": "Sentinel", "dump.rdb": "snapshot import",
+		"--background": "a flag", "-h": "a flag", "--timeout=5s": "a flag", "redis://--background": "not a valid name", ".": "not a valid name", "a..b:7": "not a valid name",
 	} {
 		if _, err := ParseURL(text); err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "secret") {
 			t.Errorf("%q: %v, want %q", text, err, want)
