@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -13,10 +15,17 @@ import (
 	apiclient "github.com/redoubtdb/redoubt/control/client"
 	"github.com/redoubtdb/redoubt/control/wire"
 	"github.com/redoubtdb/redoubt/internal/base/printable"
+	"github.com/redoubtdb/redoubt/internal/telemetry/condition"
 )
 
 // recentOperations is how many of a cluster's operations are searched for an unfinished update.
 const recentOperations = 20
+
+// The search for the warnings of an operation reads at most recentEvents, for at most eventsWithin.
+const (
+	recentEvents = 1000
+	eventsWithin = 10 * time.Second
+)
 
 // Waiter holds the flags of a command that starts an asynchronous operation.
 type Waiter struct {
@@ -50,9 +59,9 @@ func (w *Waiter) Follow(cmd *cobra.Command, c *apiclient.Client, operation strin
 	if asJSON, _ := cmd.Flags().GetBool("json"); !asJSON && !output.IsTerminal(cmd.ErrOrStderr()) {
 		stopLog = reasons.start(cmd.ErrOrStderr())
 	}
-	seen := false
+	var last *wire.Operation
 	err := c.Wait(ctx, operation, func(o wire.Operation) {
-		seen = true
+		last = &o
 		p.Set("%s", OperationText(o))
 		if o.Progress.Text != "" { // it is empty during another attempt
 			reasons.set(printable.Line(o.Progress.Text))
@@ -60,10 +69,40 @@ func (w *Waiter) Follow(cmd *cobra.Command, c *apiclient.Client, operation strin
 	})
 	stopLog()
 	p.Done()
-	if _, failed := errors.AsType[*apiclient.OperationError](err); err != nil && seen && !failed {
+	if last == nil {
+		return err
+	}
+
+	if cmd.Context().Err() == nil {
+		warnOfDroppedReplies(cmd, c, *last)
+	}
+	if _, failed := errors.AsType[*apiclient.OperationError](err); err != nil && !failed {
 		fmt.Fprintf(cmd.ErrOrStderr(), "The operation continues in the background: `redoubt operation wait %s`\n", operation)
 	}
 	return err
+}
+
+// warnOfDroppedReplies prints the events of nodes that dropped a reply while an operation was running. The operation
+// succeeds all the same, and such a node is gone, so no later status shows that a job may be lost.
+func warnOfDroppedReplies(cmd *cobra.Command, c *apiclient.Client, o wire.Operation) {
+	about := o.Resource
+	if !strings.HasPrefix(about, "clusters/") {
+		about = "" // a change to another resource can replace the nodes of any cluster
+	}
+	ctx, cancel := context.WithTimeout(cmd.Context(), eventsWithin)
+	defer cancel()
+	events, err := c.Events(ctx, about, recentEvents)
+	if err != nil {
+		fmt.Fprintln(cmd.ErrOrStderr(), "Warning: cannot check the events for dropped replies:", printable.Line(err.Error()))
+		return
+	}
+
+	for _, e := range slices.Backward(events) {
+		during := !e.Time.Before(o.Started) && (o.Ended.IsZero() || !e.Time.After(o.Ended))
+		if during && e.Reason == condition.RepliesDropped {
+			fmt.Fprintf(cmd.ErrOrStderr(), "Warning: %s: %s\n", e.Reason, printable.Line(e.Message))
+		}
+	}
 }
 
 // OperationOf returns the operation that carries out an update of a cluster. A repeated update changes nothing and has

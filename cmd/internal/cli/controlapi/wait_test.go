@@ -8,11 +8,13 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/spf13/cobra"
 
 	apiclient "github.com/redoubtdb/redoubt/control/client"
 	"github.com/redoubtdb/redoubt/control/wire"
+	"github.com/redoubtdb/redoubt/internal/telemetry/condition"
 	"github.com/redoubtdb/redoubt/internal/test/bubble"
 )
 
@@ -76,4 +78,38 @@ func TestLongWaitGivesItsReasonWithoutATerminal(t *testing.T) {
 			}
 		}
 	})
+}
+
+func TestWaitPrintsTheRepliesThatItsOperationDropped(t *testing.T) {
+	began := time.Unix(1e9, 0)
+	event := func(after time.Duration, reason, message string) wire.Event {
+		return wire.Event{Time: began.Add(after), Type: wire.Warning, Reason: reason, Message: message}
+	}
+	api := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		var answer any = wire.Operation{Resource: "clusters/shop", State: wire.Done, Started: began, Ended: began.Add(time.Minute)}
+		if r.URL.Path == "/v1/events" && r.FormValue("resource") == "clusters/shop" {
+			answer = wire.List[wire.Event]{Items: []wire.Event{
+				event(time.Hour, condition.RepliesDropped, "later"),
+				event(time.Minute, condition.RepliesDropped, "node a dropped one"),
+				event(time.Second, "Other", "unrelated"),
+				event(-time.Second, condition.RepliesDropped, "earlier"),
+			}}
+		}
+		w.Header().Set("Content-Type", "application/json")
+		_ = json.NewEncoder(w).Encode(answer)
+	}))
+	defer api.Close()
+	client, err := apiclient.New(apiclient.Config{URL: api.URL, Token: "token", Transport: api.Client().Transport})
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	var cmd cobra.Command
+	var stderr strings.Builder
+	cmd.SetContext(t.Context())
+	cmd.SetErr(&stderr)
+	err = AlwaysWait(&cmd).Follow(&cmd, client, "op-1")
+	if err != nil || stderr.String() != "Warning: RepliesDropped: node a dropped one\n" {
+		t.Errorf("printed %q, and returned %v", &stderr, err)
+	}
 }
