@@ -115,7 +115,8 @@ func TestAddedKeyReportsClearSnapshots(t *testing.T) {
 	} {
 		d := start(t, step.cfg)
 		must(t, d.Close())
-		if got := fmt.Sprint(d.ClearText()); got != step.want {
+		found := d.ClearText()
+		if got := fmt.Sprint(found.Log, found.Snapshots); got != step.want {
 			t.Errorf("got %s, want %s", got, step.want)
 		}
 	}
