@@ -26,7 +26,7 @@ var notComparable = map[string][]string{
 // undocumented has the beginnings of changes to names that only Redoubt itself uses, and that the manual does not show.
 var undocumented = []string{
 	"./control/api.Data.CheckComplete: added", "./wal.(*Appender).WaitRoom: removed", "./wal.AppenderConfig.MaxQueue: removed",
-	"./control/api.Access.FinalSnapshots: removed",
+	"./control/api.Access.FinalSnapshots: removed", "./control/reconcile.Shards.RecordRemoval: added", "./node/command.Summarize: removed",
 	"./control/store.(*Collection[S]).DryRun: changed", "./control/store.(*Collection[S]).With: changed",
 	"./control/store.Store.ACLs: changed", "./control/store.Store.Clusters: changed", "./control/store.Store.ParameterGroups: changed",
 	"./control/store.Store.Snapshots: changed", "./control/store.Store.Users: changed",
