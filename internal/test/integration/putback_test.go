@@ -172,6 +172,7 @@ func TestEtcdPutBackUnderNodes(t *testing.T) {
 	ws.waitAcks(100)
 	st, err := c.Shard.State(t.Context())
 	must(t, err)
+	c.digest(replica, st.Tail) // it can get that entry only while etcd runs
 	c.killEtcd()
 	newer := c.Etcd.SaveData()
 	c.Etcd.PutBack(old)
