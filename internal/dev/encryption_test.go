@@ -108,10 +108,10 @@ func TestAddedKeyReportsClearSnapshots(t *testing.T) {
 		cfg  Config
 		want string
 	}{
-		{Config{Dir: dir, Import: []string{file}}, "{false []}"},
-		{Config{Dir: dir, EncryptionKeys: keys}, "{true [import]}"},
-		{Config{Dir: dir, EncryptionKeys: keys}, "{false [import]}"},
-		{Config{Dir: t.TempDir(), EncryptionKeys: keys, From: From{Dir: dir}}, "{false []}"},
+		{Config{Dir: dir, Import: []string{file}}, "false []"},
+		{Config{Dir: dir, EncryptionKeys: keys}, "true [import]"},
+		{Config{Dir: dir, EncryptionKeys: keys}, "false [import]"},
+		{Config{Dir: t.TempDir(), EncryptionKeys: keys, From: From{Dir: dir}}, "false []"},
 	} {
 		d := start(t, step.cfg)
 		must(t, d.Close())
