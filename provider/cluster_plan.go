@@ -51,7 +51,7 @@ func (r *clusterResource) ModifyPlan(ctx context.Context, req resource.ModifyPla
 		planNew(&plan, &config)
 		r.checkTainted(ctx, &plan, resp.Private, &resp.Diagnostics)
 	default:
-		pending := pendingOperation(ctx, req.Private, &resp.Diagnostics) != ""
+		pending := pendingOperation(ctx, req.Private, &resp.Diagnostics) != "" || isUnreached(ctx, req.Private, &resp.Diagnostics)
 		observed := observedPorts(ctx, req.Private, &resp.Diagnostics)
 		warnOfPort(&state, &config, observed, &resp.Diagnostics)
 		warnOfClusterMode(&state, &plan, &config, &resp.Diagnostics)
@@ -180,7 +180,7 @@ func hasData(state *clusterModel) bool {
 
 // planChange completes the plan of a change by what it cannot move, and returns the
 // attributes for which the cluster must be replaced. observed: see notePorts. pending:
-// there is an operation that an earlier apply did not wait for.
+// there is an operation that an earlier apply did not wait for, or a spec that is not reached.
 func planChange(state, plan, config *clusterModel, observed []int64, pending bool) path.Paths {
 	if !plan.NodeMemory.Equal(state.NodeMemory) && plan.NodeMemory.sameAs(state.NodeMemory) {
 		plan.NodeMemory = state.NodeMemory

@@ -104,6 +104,7 @@ func (r *clusterResource) Read(ctx context.Context, req resource.ReadRequest, re
 	}
 	if now := r.remote().read(ctx, state.ID, resp); now != nil {
 		settle(ctx, r.Client, req.Private, resp)
+		noteUnreached(ctx, resp.Private, now, isUnreached(ctx, req.Private, &resp.Diagnostics), &resp.Diagnostics)
 		notePorts(ctx, resp.Private, &state, now, &resp.Diagnostics)
 		state.fill(ctx, now, &resp.Diagnostics)
 		warnOfInheritance(now, r.bothRegions, &resp.Diagnostics)
@@ -164,6 +165,7 @@ func (r *clusterResource) Update(ctx context.Context, req resource.UpdateRequest
 		operation = pendingOperation(ctx, req.Private, &resp.Diagnostics)
 	}
 	if now := remote.finish(ctx, name, operation, resp.Private, &resp.Diagnostics, modification); now != nil {
+		noteUnreached(ctx, resp.Private, now, resp.Diagnostics.HasError(), &resp.Diagnostics)
 		plan.keep(ctx, now, &resp.State, &resp.Diagnostics)
 	}
 }

@@ -22,7 +22,8 @@
 //
 // A resource enters the state as soon as the control plane has it. If a signal or a timeout ends the wait for
 // it, the operation is recorded alongside the state, and the next plan has an update that resumes the wait.
-// The resource is not tainted, so it is not replaced.
+// The resource is not tainted, so it is not replaced. A cluster whose update has failed or is blocked
+// gets such an update too, until it has reached its spec.
 //
 // If the provider is killed before it responds, the next apply finds that the resource exists. It adopts the
 // resource if it is exactly the planned one, has never been changed, and was created with the same token

@@ -15,6 +15,7 @@ import (
 func (a *API) clusters() *endpoint[spec.Cluster, spec.Cluster, spec.Cluster] {
 	e := plain(a, wire.Clusters, a.store.Clusters, func(c *spec.Cluster) *string { return &c.Name })
 	e.blank = func() spec.Cluster { return spec.NewCluster("") }
+	e.repeat = a.repeatUpdate
 	e.keep = func(was, c *spec.Cluster, given fields) {
 		keepKeys(was, c, given)
 		c.KeepRestore(was)

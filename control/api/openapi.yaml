@@ -90,7 +90,8 @@ info:
     - **PUT and PATCH.** PUT replaces the whole `spec` and resets omitted fields to their defaults, except the engine version,
       a cluster's `num_shards`, `cluster_mode`, `parameters`, `upgrade_policy`, key and `restore_` fields, and a user's passwords.
       PATCH is a JSON merge patch (RFC 7396). A request that
-      changes nothing does not create a version.
+      changes nothing does not create a version. If a cluster has not reached its `spec` and no earlier operation is still
+      applying it, such a request starts a new operation, which finishes when the cluster has, or fails with the reason.
     - **Dry runs.** A resource's `plan-update` and `plan-delete` routes take the body of its PATCH or DELETE, in which the version is optional.
       They return the same refusal, or else what restarts, closes or is lost. They change nothing, and are audited only if denied.
       An older control plane answers 404.
@@ -184,14 +185,14 @@ paths:
       parameters: [{$ref: "#/components/parameters/ifMatch"}]
       requestBody: {required: true, content: {application/json: {schema: {$ref: "#/components/schemas/Cluster"}}}}
       responses:
-        "200": {description: Updated; `operation` is absent if nothing changed, content: {application/json: {schema: {$ref: "#/components/schemas/ClusterResource"}}}}
+        "200": {description: "Updated; `operation` is absent if nothing changed, unless the request repeats a failed or blocked update", content: {application/json: {schema: {$ref: "#/components/schemas/ClusterResource"}}}}
         default: {$ref: "#/components/responses/Problem"}
     patch:
       summary: Update fields of a cluster
       parameters: [{$ref: "#/components/parameters/ifMatch"}]
       requestBody: {required: true, content: {application/json: {schema: {$ref: "#/components/schemas/Cluster"}}, application/merge-patch+json: {schema: {$ref: "#/components/schemas/Cluster"}}}}
       responses:
-        "200": {description: Updated; `operation` is absent if nothing changed, content: {application/json: {schema: {$ref: "#/components/schemas/ClusterResource"}}}}
+        "200": {description: "Updated; `operation` is absent if nothing changed, unless the request repeats a failed or blocked update", content: {application/json: {schema: {$ref: "#/components/schemas/ClusterResource"}}}}
         default: {$ref: "#/components/responses/Problem"}
     delete:
       summary: Delete a cluster
@@ -1056,7 +1057,7 @@ components:
         created: {$ref: "#/components/schemas/Time"}
         updated: {$ref: "#/components/schemas/Time"}
         deleting: {$ref: "#/components/schemas/Deletion", description: "Present while the resource is being deleted"}
-        operation: {type: string, description: "In the response to a change, the ID of its operation; absent if nothing changed"}
+        operation: {type: string, description: "In the response to a change, the ID of its operation; absent if nothing changed, unless the request repeats a cluster's failed or blocked update"}
     ClusterResource: {allOf: [{$ref: "#/components/schemas/Resource"}], properties: {spec: {$ref: "#/components/schemas/Cluster"}, status: {$ref: "#/components/schemas/ClusterStatus"}}}
     UserResource: {allOf: [{$ref: "#/components/schemas/Resource"}], properties: {spec: {$ref: "#/components/schemas/User"}, status: {$ref: "#/components/schemas/UserStatus"}}}
     IssuerResource: {allOf: [{$ref: "#/components/schemas/Resource"}], properties: {spec: {$ref: "#/components/schemas/Issuer"}, status: {$ref: "#/components/schemas/IssuerStatus"}}}

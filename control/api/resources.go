@@ -31,6 +31,8 @@ type endpoint[S, In, Out any] struct {
 	// build makes what is stored; was is nil when it is new.
 	build func(r *request, was *S, in *In) (S, error)
 	show  func(*S) Out
+	// repeat returns the operation of an update that has changed nothing, or "". If it is nil, there is never one.
+	repeat func(r *request, now *wire.Resource[S]) (string, error)
 	// status answers with what the status of each is, as all of them are now; nil: what
 	// is stored is.
 	status func(context.Context, *reach) (func(*wire.Resource[S]) any, error)
@@ -275,6 +277,12 @@ func (e *endpoint[S, In, Out]) change(r *request, from func(*S) In, merge bool) 
 		return r.plan(changed.Version != now.Version, effects), err
 	}
 	r.updates(&now.Spec, &changed.Spec)
+	if changed.Operation == "" && e.repeat != nil {
+		changed.Operation, err = e.repeat(r, changed)
+		if err != nil {
+			return reply{}, err
+		}
+	}
 	r.event.Operation = changed.Operation
 	return e.answer(http.StatusOK, changed), nil
 }

@@ -29,6 +29,7 @@ type decider struct {
 	steady      map[int]bool // shards whose nodes are all as asked
 
 	shardLost   bool // etcd lacks a shard of a cluster that has served
+	clearText   bool // a primary has a master key, and does not encrypt its log yet
 	awaitsPorts bool // a new cluster cannot get an endpoint, so it has no address for clients
 
 	preflights []Preflight

@@ -68,11 +68,17 @@ func (d *decider) awaitEncryption(shards []int) {
 	}
 	for _, shard := range shards {
 		leader := d.in.Shards[shard].Leader
-		if !d.steady[shard] || leader == nil { // other changes are pending
+		if leader == nil {
 			continue
 		}
 		primary := d.nodes[leader.NodeID]
 		if primary == nil || primary.Encryption.MasterKey == "" || primary.Encryption.Writes > 0 {
+			continue
+		}
+		if primary.Role == rolePrimary {
+			d.clearText = true
+		}
+		if !d.steady[shard] { // other changes are pending
 			continue
 		}
 		d.pend("waiting until shard %d encrypts its log", shard)

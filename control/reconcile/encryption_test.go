@@ -48,3 +48,16 @@ func TestOnlyANodeThatHasExitedCountsAsRemoved(t *testing.T) {
 		}
 	}
 }
+
+// A standby has carried out its spec without encrypting anything, and then becomes the primary.
+func TestPrimaryInClearTextIsModifying(t *testing.T) {
+	for want, e := range map[spec.Phase]etcdfence.NodeEncryption{spec.Modifying: {}, spec.Available: {Holds: 1, Writes: 1}} {
+		for _, missing := range []int{0, 1} {
+			in := scene(0, keyAdded(e), replicas(missing))
+			in.Cluster.Status.ObservedVersion = in.Cluster.Version
+			if got := Decide(in).Status.Status; got != want {
+				t.Errorf("%+v with %d missing replicas: %s, want %s", e, missing, got, want)
+			}
+		}
+	}
+}

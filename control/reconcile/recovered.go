@@ -8,7 +8,7 @@ import (
 )
 
 // recovering reports whether etcd has lost a shard, or the cluster does not serve again yet. The status remembers
-// that: only a recovery makes a cluster modifying although its whole spec was carried out.
+// that: only a recovery, or a log that is not encrypted yet, makes a cluster modifying at its observed version.
 func (d *decider) recovering() bool {
 	c := &d.in.Cluster
 	return d.shardLost || c.Status.Status == spec.Modifying && c.Status.ObservedVersion == c.Version && !d.serves()

@@ -36,8 +36,9 @@ func (d *decider) decision() Decision {
 		d.blocked = append([]string{d.failed}, others...)
 	case c.Status.ObservedVersion == 0:
 		d.status.Status = spec.Creating
-	case c.Status.ObservedVersion == c.Version:
-		// All that was asked for was done; what is pending mends or renews it.
+	case c.Status.ObservedVersion == c.Version && !d.clearText:
+		// All that was asked for was done; what is pending mends or renews it. A former standby is the exception:
+		// it has carried out the addition of a key without having to encrypt anything.
 		d.status.Status = spec.Available
 	default:
 		d.status.Status = spec.Modifying

@@ -2,6 +2,7 @@ package controlapi
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -13,6 +14,7 @@ import (
 
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/output"
 	apiclient "github.com/redoubtdb/redoubt/control/client"
+	"github.com/redoubtdb/redoubt/control/spec"
 	"github.com/redoubtdb/redoubt/control/wire"
 	"github.com/redoubtdb/redoubt/internal/base/printable"
 	"github.com/redoubtdb/redoubt/internal/telemetry/condition"
@@ -105,15 +107,23 @@ func warnOfDroppedReplies(cmd *cobra.Command, c *apiclient.Client, o wire.Operat
 	}
 }
 
-// OperationOf returns the operation that carries out an update of a cluster. A repeated update changes nothing and has
-// none of its own, so it gets that of the earlier one, unless that has ended.
+// OperationOf returns the operation that carries out an update of a cluster. A repeated update may have none of its own,
+// and then gets an earlier one that is still open, or that has failed for a reason that persists.
 func OperationOf[S any](ctx context.Context, c *apiclient.Client, cluster string, updated *wire.Resource[S]) (string, error) {
 	if updated.Operation != "" {
 		return updated.Operation, nil
 	}
+	var status spec.ClusterStatus
+	_ = json.Unmarshal(updated.Status, &status) // a new cluster has none
+
 	recent, err := c.Operations(ctx, "clusters/"+cluster, recentOperations)
 	for _, o := range recent {
-		if o.Kind == wire.OpUpdate && !o.State.Ended() {
+		if o.Kind != wire.OpUpdate && o.Kind != wire.OpCreate && o.Kind != wire.OpRestore {
+			continue
+		}
+		// It has failed since the request, or the control plane is too old to start another one.
+		blocked := o.State == wire.Failed && o.Version == updated.Version && status.Reason != ""
+		if !o.State.Ended() || blocked {
 			return o.ID, nil
 		}
 	}

@@ -113,3 +113,33 @@ func TestWaitPrintsTheRepliesThatItsOperationDropped(t *testing.T) {
 		t.Errorf("printed %q, and returned %v", &stderr, err)
 	}
 }
+
+func TestOperationOfARepeatedUpdate(t *testing.T) {
+	const blocked = `{"reason":"clear text"}`
+	for _, c := range []struct {
+		kind         wire.OpKind
+		state        wire.OpState
+		status, want string
+	}{
+		{wire.OpUpdate, wire.Running, `{}`, "op-1"},
+		{wire.OpCreate, wire.Running, `{}`, "op-1"},
+		{wire.OpUpdate, wire.Failed, blocked, "op-1"},
+		{wire.OpUpdate, wire.Failed, `{}`, ""},
+		{wire.OpUpdate, wire.Done, `{}`, ""},
+		{wire.OpFailover, wire.Failed, blocked, ""},
+	} {
+		api := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+			w.Header().Set("Content-Type", "application/json")
+			_ = json.NewEncoder(w).Encode(wire.List[wire.Operation]{Items: []wire.Operation{{ID: "op-1", Kind: c.kind, State: c.state, Version: 2}}})
+		}))
+		defer api.Close()
+		client, err := apiclient.New(apiclient.Config{URL: api.URL, Token: "token", Transport: api.Client().Transport})
+		if err != nil {
+			t.Fatal(err)
+		}
+		got, err := OperationOf(t.Context(), client, "shop", &wire.Resource[struct{}]{Version: 2, Status: json.RawMessage(c.status)})
+		if err != nil || got != c.want {
+			t.Errorf("%+v: %q, %v", c, got, err)
+		}
+	}
+}
