@@ -91,13 +91,32 @@ func (c Change) protection(l *list) {
 	switch {
 	case was.KMSKeyARN == is.KMSKeyARN:
 	case was.KMSKeyARN == "":
-		l.addIrreversible(wire.EffectChange, "kms_key_arn", "The log is encrypted once this update has finished, so the cluster will always need a key. "+
-			"Older snapshots and log segments stay readable without it: to remove them, see docs/operating/rotation.md#add-a-key-to-a-cluster.")
+		c.firstKey(l)
 	default:
 		l.add(wire.EffectChange, "kms_key_arn", "The key changes. Keep %s, because data that was written under it still needs it.", was.KMSKeyARN)
 	}
 	if was.EncryptSnapshots && !is.EncryptSnapshots {
 		l.add(wire.EffectRisk, "encrypt_snapshots", "New snapshots are not encrypted.")
+	}
+}
+
+// firstKey says when encryption begins, and what stays in clear text.
+func (c Change) firstKey(l *list) {
+	is := c.After
+	begins := "this update has finished"
+	if isStandby(c.Status) {
+		begins = "both regions have the key"
+		flags := "--kms-key-arn " + is.KMSKeyARN
+		if is.EncryptSnapshots { // a standby's snapshots are copies of the primary's
+			flags += " --encrypt-snapshots"
+		}
+		l.add(wire.EffectRisk, "kms_key_arn", "This cluster is a standby, so writes keep arriving in clear text until the primary has the key too. "+
+			"Next, run `redoubt cluster update %s %s --wait` in the primary region.", is.Name, flags)
+	}
+	l.addIrreversible(wire.EffectChange, "kms_key_arn", "The log is encrypted once %s, so the cluster will always need a key. "+
+		"Older snapshots and log segments stay readable without it: to remove them, see docs/operating/rotation.md#add-a-key-to-a-cluster.", begins)
+	if !is.EncryptSnapshots {
+		l.add(wire.EffectRisk, "encrypt_snapshots", "New snapshots are not encrypted either, so they stay readable without the key. To encrypt them, set --encrypt-snapshots.")
 	}
 }
 

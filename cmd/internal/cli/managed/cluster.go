@@ -83,7 +83,7 @@ func Clusters() *resource.Kind[spec.Cluster, spec.Cluster] {
 		},
 		Show: func(w io.Writer, r *wire.Resource[spec.Cluster]) error {
 			s := ReadClusterStatus(r)
-			if err := s.print(w, r.Deleting); err != nil || r.Spec.ClusterMode != spec.ModeEnabled {
+			if err := s.print(w, r); err != nil || r.Spec.ClusterMode != spec.ModeEnabled {
 				return err
 			}
 			return s.printShards(w)

@@ -71,10 +71,25 @@ func (s ClusterState) rollback() string {
 	return ""
 }
 
-func (s ClusterState) print(w io.Writer, d *wire.Deletion) error {
+// snapshots says whether a cluster with a key encrypts its snapshots; "" without a key.
+func (s ClusterState) snapshots(c *spec.Cluster) string {
+	if c.KMSKeyARN == "" {
+		return ""
+	}
+	text := "not encrypted (see --encrypt-snapshots)"
+	if c.EncryptSnapshots {
+		text = "new ones are encrypted"
+	}
+	if s.Region != nil && s.Region.Role == spec.RoleStandby {
+		return "copied from the primary region as they are; after a switchover, " + text
+	}
+	return text
+}
+
+func (s ClusterState) print(w io.Writer, r *wire.Resource[spec.Cluster]) error {
 	err := output.Details(w, [][2]string{
-		{"status", s.Phase(d)}, {"reason", s.Reason}, {"endpoint", cmp.Or(hostPort(s.ClusterEndpoint), "-")}, {"readers", hostPort(s.ReaderEndpoint)}, {"primary", describeHostPort(s.PrimaryPort)}, {"sentinels", describeHostPort(s.SentinelPort)},
-		{"restorable", s.restorable()}, {"resharding", s.resharding()}, {"region", s.region()},
+		{"status", s.Phase(r.Deleting)}, {"reason", s.Reason}, {"endpoint", cmp.Or(hostPort(s.ClusterEndpoint), "-")}, {"readers", hostPort(s.ReaderEndpoint)}, {"primary", describeHostPort(s.PrimaryPort)}, {"sentinels", describeHostPort(s.SentinelPort)},
+		{"restorable", s.restorable()}, {"snapshots", s.snapshots(&r.Spec)}, {"resharding", s.resharding()}, {"region", s.region()},
 		{"upgrade", s.Upgrade.Waiting}, {"rollback", s.rollback()},
 	})
 	rows := [][]string{{"NODE", "ROLE", "ADDRESS", "AZ", "HOST", "ENGINE", "STATE"}}

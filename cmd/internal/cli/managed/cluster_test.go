@@ -39,3 +39,13 @@ func TestChangedClusterIsModifyingAtOnce(t *testing.T) {
 		}
 	}
 }
+
+func TestClusterWithAKeyShowsWhetherSnapshotsAreEncrypted(t *testing.T) {
+	for sealed, want := range map[bool]string{true: "new ones are encrypted", false: "not encrypted (see --encrypt-snapshots)"} {
+		r := &wire.Resource[spec.Cluster]{Spec: spec.Cluster{KMSKeyARN: "file:/key", EncryptSnapshots: sealed}}
+		var out strings.Builder
+		if err := Clusters().Show(&out, r); err != nil || !strings.Contains(out.String(), "snapshots  "+want) {
+			t.Errorf("%q, %v, want %q", out.String(), err, want)
+		}
+	}
+}
