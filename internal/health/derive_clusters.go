@@ -11,6 +11,7 @@ import (
 	"github.com/redoubtdb/redoubt/control/spec"
 	"github.com/redoubtdb/redoubt/control/wire"
 	"github.com/redoubtdb/redoubt/internal/jobs/admin"
+	"github.com/redoubtdb/redoubt/internal/region/pairing/fitness"
 	"github.com/redoubtdb/redoubt/internal/telemetry/condition"
 	"github.com/redoubtdb/redoubt/internal/telemetry/insight"
 )
@@ -185,6 +186,14 @@ func (s subject) checkEncryption(c Cluster, n Node) {
 	if clearText {
 		text = fmt.Sprintf("encryption is blocked on %s, which still logs writes in clear text: %s", n.ID, e.Waits)
 		wait = "Wait until that time before you write confidential data."
+	}
+	if strings.Contains(e.Waits, fitness.LacksKey) {
+		advice := "Give the standby's nodes the same master key. The primary then continues by itself."
+		if clearText && c.Spec.KMSKeyARN != "" {
+			advice = fmt.Sprintf("In the standby's region, run `redoubt cluster update %s --kms-key-arn %s --wait`, with the same key as here.", s.cluster, c.Spec.KMSKeyARN)
+		}
+		s.advise(condition.EncryptionBlocked, warning, text, advice)
+		return
 	}
 	if strings.Count(e.Waits, "(offline, ") > strings.Count(e.Waits, "; ") { // every node that keyring.Decide names
 		s.advise(condition.EncryptionBlocked, warning, text, wait)

@@ -239,6 +239,18 @@ func TestKeyThatWaitsForOfflineNodesNeedsNoAction(t *testing.T) {
 	}
 }
 
+func TestKeyThatTheStandbyLacksIsToBeAddedThere(t *testing.T) {
+	report := func(key string) *fitness.Report {
+		return &fitness.Report{Time: now, Shards: []fitness.Shard{{Nodes: []fitness.Node{{ID: "n", MasterKey: key}}}}}
+	}
+	f := healthy()
+	f.cluster.Spec.KMSKeyARN = "file:/key"
+	f.cluster.Nodes[0].Encryption.Waits = fitness.Check(report("new"), report(""), now).Blocking(fitness.RotateKey)
+	if c := Derive(f.Facts).Conditions[0]; !strings.Contains(c.Advice, "standby's region, run `redoubt cluster update shop --kms-key-arn file:/key --wait`") {
+		t.Errorf("%+v", c)
+	}
+}
+
 func TestClearTextDespiteAKeyIsReported(t *testing.T) {
 	for want, cases := range map[bool][]etcdfence.NodeEncryption{
 		true:  {{}, {MasterKey: "k", Waits: "x"}},

@@ -1,6 +1,7 @@
 package effects
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 
@@ -21,7 +22,7 @@ func OfStandby(c Change, standby *fitness.Report) []wire.Effect {
 		l.add(wire.EffectRisk, field, "%s In its region, run `redoubt cluster update %s --%s %s`.", text, is.Name, strings.ReplaceAll(field, "_", "-"), value)
 	}
 	if was.KMSKeyARN != is.KMSKeyARN {
-		repeat("kms_key_arn", is.KMSKeyARN, "The new key is not used until the standby has it too.")
+		c.standbyKey(&l, standby)
 	}
 	// More than one shard enables cluster mode in the standby too.
 	if was.ClusterMode != spec.ModeEnabled && is.ClusterMode == spec.ModeEnabled && is.NumShards == 1 && !allNodes(standby, func(n fitness.Node) bool { return n.Cluster }) {
@@ -43,6 +44,22 @@ func OfStandby(c Change, standby *fitness.Report) []wire.Effect {
 		l.add(wire.EffectRestart, "", "The standby inherits the parameters, so its nodes restart too.")
 	}
 	return l.effects
+}
+
+// standbyKey says that the standby needs a new key too. Its report has the IDs of keys, which a spec's file name does
+// not reveal, so only a standby without any key is known to lack this one.
+func (c Change) standbyKey(l *list, standby *fitness.Report) {
+	command := fmt.Sprintf("`redoubt cluster update %s --kms-key-arn %s`", c.After.Name, c.After.KMSKeyARN)
+	if allNodes(standby, func(n fitness.Node) bool { return n.MasterKey == "" }) {
+		l.add(wire.EffectRisk, "kms_key_arn", "The standby has no key, and the new key is not used until it has. In its region, run %s.", command)
+		return
+	}
+
+	kind := wire.EffectRisk
+	if c.Before.KMSKeyARN == "" && allNodes(standby, func(n fitness.Node) bool { return n.MasterKey != "" }) {
+		kind = wire.EffectChange // the standby was given a key first, as it should be
+	}
+	l.add(kind, "kms_key_arn", "The new key is used only if the standby has the same one. If you have not given it that key yet, run %s in its region.", command)
 }
 
 // allNodes reports whether the standby has reported nodes, and all have a property.

@@ -38,3 +38,16 @@ func TestEffectsOnTheStandby(t *testing.T) {
 		}
 	}
 }
+
+func TestStandbysKeyIsARiskOnlyIfItIsKnownToBeMissing(t *testing.T) {
+	report := func(key string) *fitness.Report {
+		return &fitness.Report{Shards: []fitness.Shard{{Nodes: []fitness.Node{{MasterKey: key}}}}}
+	}
+	c := unchanged()
+	c.After.KMSKeyARN = "file:/b"
+	check(t, "no key", OfStandby(c, report("")), "risk", "The standby has no key")
+	check(t, "some key", OfStandby(c, report("file#1")), "change", "If you have not given it")
+	check(t, "no report", OfStandby(c, new(fitness.Report)), "risk", "If you have not given it")
+	c.Before.KMSKeyARN = "file:/a"
+	check(t, "perhaps the former key", OfStandby(c, report("file#1")), "risk", "If you have not given it")
+}

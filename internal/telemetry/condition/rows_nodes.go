@@ -126,7 +126,8 @@ var nodeRows = []Row{
 		Steps: []string{
 			"Do not restart nodes. Run `redoubt status --cluster {cluster}`, which shows what the node is waiting for.",
 			"If that is the bucket, [restore access to it](#bucketunreachable). If a data key in it is damaged, follow [StorageDamaged](#storagedamaged).",
-			"If it is the master key, make sure that every server can [reach and use it](disaster-recovery.md#the-encryption-key-is-unavailable). The node retries by itself.",
+			"If the standby lacks the master key, copy the same key to its servers. In its region, run `redoubt cluster update {cluster} --kms-key-arn KEY --wait`.",
+			"If it is the master key in this region, make sure that every server can [reach and use it](disaster-recovery.md#the-encryption-key-is-unavailable). The node retries by itself.",
 		},
 		Done:   "`redoubt status` no longer shows `EncryptionBlocked`.",
 		ByHand: "Give all nodes the same `--encryption-key`, and permission to use it.",

@@ -159,13 +159,17 @@ func (all *Findings) checkProtocol(n Node, from Shard) {
 	}
 }
 
+// LacksKey is part of each finding about a master key that a standby's node lacks. Health recognizes it in the reports
+// of primaries of any version.
+const LacksKey = "in the standby does not have the master key"
+
 // checkMasterKeys finds a node that a rotation has not reached.
 func (all *Findings) checkMasterKeys(n Node, s, from Shard) {
 	current, next := s.Key, from.leader().MasterKey
 	if from.Key.Generation > current.Generation {
 		current = from.Key
 	}
-	const lacking = "%s in the standby does not have the master key %s; add it there"
+	const lacking = "%s " + LacksKey + " %s; add it there"
 	switch {
 	case n.lacks(current.MasterKey):
 		all.add(Switchover, lacking, n.ID, current.MasterKey)
