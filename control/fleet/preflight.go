@@ -38,9 +38,13 @@ type Preflight struct {
 	Keys    []string      `json:"keys,omitempty"`
 	NewKey  bool          `json:"new_key,omitempty"`
 	Timeout time.Duration `json:"timeout_ns"`
+	// Sealed is, by shard, the entry up to which the bucket must have the log. That check follows the others, and has
+	// its own time limit, because it takes longer with every snapshot.
+	Sealed     map[int]uint64 `json:"sealed,omitempty"`
+	LogTimeout time.Duration  `json:"log_timeout_ns,omitempty"`
 }
 
-// PreflightResult has at most one of its two problems.
+// PreflightResult has at most one of its three problems.
 type PreflightResult struct {
 	// KeyID identifies the first key, if that works.
 	KeyID string `json:"key_id,omitempty"`
@@ -48,6 +52,10 @@ type PreflightResult struct {
 	KeyError string `json:"key_error,omitempty"`
 	// Outage says why the bucket or KMS could not be asked.
 	Outage string `json:"outage,omitempty"`
+	// Loss says which log entries a starting node would not find in the bucket.
+	Loss string `json:"loss,omitempty"`
+	// LogChecked is set if Preflight.Sealed was checked. An older agent ignores that field.
+	LogChecked bool `json:"log_checked,omitempty"`
 }
 
 // preflightRecord is a request in etcd. It has the caller's lease, so an abandoned one expires.
@@ -58,7 +66,7 @@ type preflightRecord struct {
 
 // Preflight runs p on a host, and waits for the result. Errors: ErrNoPreflights, ErrNoAnswer.
 func (f *Fleet) Preflight(ctx context.Context, host string, p Preflight) (result PreflightResult, _ error) {
-	limit := p.Timeout + preflightTransit
+	limit := p.Timeout + p.LogTimeout + preflightTransit
 	ctx, cancel := context.WithTimeoutCause(ctx, limit, ErrNoAnswer)
 	defer cancel()
 	var lease *clientv3.LeaseGrantResponse

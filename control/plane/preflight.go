@@ -15,10 +15,12 @@ import (
 
 var errDown = errors.New("it is down")
 
-// preflightOn runs a preflight on a host. For an older agent, this machine tries the bucket instead.
+// preflightOn runs a preflight on a host. For an older agent, this machine tries the bucket and checks the log instead.
 func (p *Plane) preflightOn(ctx context.Context, host string, check fleet.Preflight) (fleet.PreflightResult, error) {
 	result, err := p.fleet.Preflight(ctx, host, check)
-	if errors.Is(err, fleet.ErrNoPreflights) {
+	passed := err == nil && result.KeyError == "" && result.Outage == ""
+	skippedLog := passed && len(check.Sealed) > 0 && !result.LogChecked
+	if errors.Is(err, fleet.ErrNoPreflights) || skippedLog {
 		check.Keys, check.NewKey = nil, false
 		return p.preflightHere(ctx, check), nil
 	}

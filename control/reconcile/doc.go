@@ -10,7 +10,8 @@
 //
 //   - No planned step removes the last serving node or the primary: a planned failover comes first. The nodes
 //     of a shard restart one at a time, each only when all others follow the log.
-//   - A node with data restarts only after its host has read the bucket and unwrapped the data key (preflight.go).
+//   - A node with data restarts only after its host has read the bucket, unwrapped the data key, and found no gap
+//     in the log (preflight.go).
 //   - A node's name is never reused. Its assignment stays until the agent reports that the node is completely
 //     removed. A host that returns after its nodes were replaced stops them.
 //   - Replicas are upgraded before the primary. A downgrade is refused, because the older engine could not

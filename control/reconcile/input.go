@@ -114,6 +114,7 @@ type Assigned struct {
 type Shard struct {
 	Initialized bool
 	Tail        uint64
+	Sealed      uint64            // the last entry that has left etcd for the bucket
 	Leader      *etcdfence.Leader // nil: nobody
 	// Asked is the last hand-over that was asked for; nil if none is remembered.
 	Asked *Asked

@@ -77,7 +77,7 @@ func (d *Driver) readShards(ctx context.Context, cluster string, shards []int, f
 		g.Go(func() error {
 			st, err := d.cfg.Shards.State(ctx, cluster, n)
 			if err == nil {
-				found(n, Shard{Initialized: st.Initialized, Tail: st.Tail, Leader: st.Leader, Asked: d.memory.asked(cluster, n)})
+				found(n, Shard{Initialized: st.Initialized, Tail: st.Tail, Sealed: st.Sealed.Seq, Leader: st.Leader, Asked: d.memory.asked(cluster, n)})
 			}
 			return err
 		})

@@ -16,6 +16,8 @@ const (
 	preflightJobs    = "preflight/"
 	preflightTimeout = 20 * time.Second
 	preflightRetry   = 4 * time.Second
+	// preflightLogTimeout allows for reading the manifests of some thousand snapshots.
+	preflightLogTimeout = time.Minute
 	// preflightValid bounds the age of a success, which the very next pass normally uses.
 	preflightValid = 20 * time.Second
 )
@@ -49,6 +51,7 @@ func (s *shardDecider) mayRestart(m *member) bool {
 	inUse, _, _ := strings.Cut(m.Parameters[keysFlag], ",")
 	s.preflights = append(s.preflights, Preflight{key, m.Host, fleet.Preflight{
 		Cluster: m.Cluster, Shards: []int{s.i}, Keys: keys, NewKey: len(keys) > 0 && keys[0] != inUse, Timeout: preflightTimeout,
+		Sealed: map[int]uint64{s.i: s.st.Sealed}, LogTimeout: preflightLogTimeout,
 	}})
 	s.started = true // the shard keeps its turn
 	return false
@@ -87,6 +90,8 @@ func (d *Driver) preflight(ctx context.Context, p Preflight) (ended time.Time, _
 		err = keyError(result.KeyError)
 	case result.Outage != "":
 		err = errors.New(result.Outage)
+	case result.Loss != "": // not permanent: a node normally saves its memory, and the next try then passes
+		err = errors.New(result.Loss)
 	}
 	return time.Now(), err
 }

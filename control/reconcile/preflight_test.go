@@ -2,6 +2,7 @@ package reconcile
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 	"testing"
@@ -48,6 +49,24 @@ func TestEveryRestartWaitsForItsPreflight(t *testing.T) {
 		if d := Decide(in); len(d.Actions) > 0 {
 			t.Errorf("%s: a success with another key allows %v", name, d.Actions)
 		}
+	}
+}
+
+func TestPreflightCoversTheSealedLog(t *testing.T) {
+	in := scene(1, withPreflights, moreMemory)
+	st := in.Shards[0]
+	st.Sealed = 900
+	in.Shards[0] = st
+	if p := Decide(in).Preflights; len(p) != 1 || p[0].Sealed[0] != 900 || p[0].LogTimeout == 0 {
+		t.Fatalf("preflights %+v", p)
+	}
+
+	d := New(Config{Preflight: func(context.Context, string, fleet.Preflight) (fleet.PreflightResult, error) {
+		return fleet.PreflightResult{Loss: "5 to 7 are missing", LogChecked: true}, nil
+	}})
+	defer d.queue.close()
+	if _, err := d.preflight(t.Context(), Preflight{}); err == nil || errors.Is(err, ErrPermanent) {
+		t.Errorf("a gap gives %v, want an error that is retried", err)
 	}
 }
 

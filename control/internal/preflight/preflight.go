@@ -1,5 +1,6 @@
-// Package preflight tries what a node needs in order to start, before a running one is stopped: the bucket and the
-// cluster's master keys. Agents and control planes run it with their own files and credentials. It writes nothing.
+// Package preflight tries what a node needs in order to start, before a running one is stopped: the bucket, the log in
+// it, and the cluster's master keys. Agents and control planes run it with their own files and credentials.
+// It writes nothing.
 package preflight
 
 import (
@@ -13,6 +14,7 @@ import (
 	"github.com/redoubtdb/redoubt/internal/crypto/keyring"
 	"github.com/redoubtdb/redoubt/internal/crypto/masterkey"
 	"github.com/redoubtdb/redoubt/s3segments"
+	"github.com/redoubtdb/redoubt/snapshot"
 	"github.com/redoubtdb/redoubt/wal"
 )
 
@@ -29,7 +31,52 @@ func StoreAt(all s3segments.Config) OpenStore {
 }
 
 // Run runs a preflight on this machine.
-func Run(ctx context.Context, p fleet.Preflight, open OpenStore) (r fleet.PreflightResult) {
+func Run(ctx context.Context, p fleet.Preflight, open OpenStore) fleet.PreflightResult {
+	r := checkAccess(ctx, p, open)
+	if r.KeyError != "" || r.Outage != "" || len(p.Sealed) == 0 {
+		return r
+	}
+
+	loss, err := findLoss(ctx, p, open)
+	if err != nil {
+		r.Outage = outage("the log in the bucket cannot be checked", err).Error()
+		return r
+	}
+	r.Loss, r.LogChecked = loss, true
+	return r
+}
+
+// findLoss describes the entries that a starting node would miss, or returns "". Like a primary's check, it reads only
+// listings and manifests. The log may have grown since p.Sealed was read, and garbage collection may be running:
+// that deletes only what a snapshot covers, which Look allows for.
+func findLoss(ctx context.Context, p fleet.Preflight, open OpenStore) (string, error) {
+	ctx, cancel := context.WithTimeout(ctx, p.LogTimeout)
+	defer cancel()
+	store, err := open(ctx, p.Cluster)
+	if err != nil {
+		return "", err
+	}
+	defer store.Close()
+
+	repo := snapshot.Open(store, p.Cluster, snapshot.Options{})
+	for shard, sealed := range p.Sealed {
+		loss, err := repo.Checker(shard).Look(ctx, sealed)
+		if errors.Is(err, snapshot.ErrNewerFormat) {
+			continue // the node may be newer than this program, and start from that snapshot
+		}
+		if !wasRead(err) {
+			return "", err
+		}
+		if loss != nil {
+			return fmt.Sprintf("log entries %s of shard %d are missing from the bucket; `redoubt status --cluster %s` shows how to save the data",
+				loss.Ranges(), shard, p.Cluster), nil
+		}
+	}
+	return "", nil
+}
+
+// checkAccess tries the keys and the bucket.
+func checkAccess(ctx context.Context, p fleet.Preflight, open OpenStore) (r fleet.PreflightResult) {
 	ctx, cancel := context.WithTimeout(ctx, p.Timeout)
 	defer cancel()
 	master, err := openKeys(p.Keys)
