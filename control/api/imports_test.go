@@ -86,3 +86,63 @@ func TestImportThatIsOverShowsADirectOne(t *testing.T) {
 		}
 	}
 }
+
+func TestRequestsNameADirectImport(t *testing.T) {
+	admin, _ := twoTeams(t)
+	ctx, direct := t.Context(), wire.DirectImportStalled
+	requests := imports.Requests{Etcd: admin.a.Etcd, Store: admin.a.Store, Importing: func(context.Context, string) (wire.DirectImport, error) {
+		return direct, nil
+	}}
+	send := map[string]func() (*wire.Import, error){
+		"start": func() (*wire.Import, error) {
+			return requests.Start(ctx, "test", "shop", wire.NewImport{Sources: []string{"redis://old.invalid"}})
+		},
+		"switch": func() (*wire.Import, error) { return requests.Switch(ctx, "test", "shop", wire.SwitchImport{}) },
+		"force": func() (*wire.Import, error) {
+			return requests.Switch(ctx, "test", "shop", wire.SwitchImport{Force: true})
+		},
+		"cancel": func() (*wire.Import, error) { return requests.Cancel(ctx, "test", "shop") },
+	}
+	record := func(phase wire.ImportPhase) {
+		_, err := admin.a.Store.ChangeImport(ctx, nil, "shop", func(i *store.Import) (*wire.Event, error) {
+			i.Phase = phase
+			return nil, nil
+		})
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+
+	for _, c := range []struct {
+		phase   wire.ImportPhase
+		refused []string
+	}{
+		{"", []string{"switch", "force", "cancel"}},
+		{wire.ImportFailed, []string{"switch", "force"}},
+		{wire.ImportCanceled, []string{"switch", "force", "cancel"}},
+		{wire.ImportSwitched, []string{"start", "switch", "force", "cancel"}},
+	} {
+		if c.phase != "" {
+			record(c.phase)
+		}
+		for _, name := range c.refused {
+			_, err := send[name]()
+			if err == nil || !strings.Contains(err.Error(), "has no importer") {
+				t.Errorf("%s in phase %q: %v", name, c.phase, err)
+			}
+		}
+	}
+
+	record(wire.ImportFailed)
+	if _, err := send["cancel"](); err != nil {
+		t.Errorf("a failed import cannot be canceled: %v", err)
+	}
+	record(wire.ImportSwitched)
+	direct = ""
+	if _, err := send["start"](); err == nil || !strings.Contains(err.Error(), "is live") {
+		t.Errorf("a start in a live cluster: %v", err)
+	}
+	if _, err := send["switch"](); err != nil {
+		t.Errorf("a repeated switch: %v", err)
+	}
+}

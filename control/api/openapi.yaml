@@ -544,6 +544,9 @@ paths:
         | `switched` | The cluster is live; start and cancel now get 409. The sources accept no writes; `notes` says how to release them |
         | `canceled` | A new import can be started |
         | `failed` | `problem` gives the reason, such as a wrong password, a cluster that is not empty, or a source that never responded. If copying had started, the cluster rejects writes until you restart, cancel or force the import |
+
+        If `direct_import` is set, the cluster rejects writes for a later import that `redoubt import` runs by itself. A switch then
+        gets 409, and so does a cancellation unless the phase is `failed`.
       responses:
         "200": {description: The import, content: {application/json: {schema: {$ref: "#/components/schemas/Import"}}}}
         default: {$ref: "#/components/responses/Problem"}

@@ -13,6 +13,7 @@ package imports
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 	"time"
@@ -48,9 +49,16 @@ func (r Requests) Start(ctx context.Context, by, cluster string, in wire.NewImpo
 	if err != nil {
 		return nil, err
 	}
-	return shown(r.Store.ChangeImport(ctx, nil, cluster, func(i *store.Import) (*wire.Event, error) {
+	i, err := r.Store.ChangeImport(ctx, nil, cluster, func(i *store.Import) (*wire.Event, error) {
 		return normal("ImportRequested", by+" requested an import from "+named(in.Sources)), start(i, in, login, time.Now().UTC())
-	}))
+	})
+	if errors.Is(err, errLive) {
+		// The record does not show whether a later import has closed the cluster again.
+		if direct, _ := r.Importing(ctx, cluster); direct != "" {
+			return nil, refuseDirect(direct, cluster)
+		}
+	}
+	return shown(i, err)
 }
 
 // Get reads a cluster's import. A direct import leaves no record, so it is looked for unless the record accounts for
@@ -87,8 +95,23 @@ func errNone(cluster string) error {
 	return fmt.Errorf("import of cluster %s: %w", cluster, store.ErrNotFound)
 }
 
+// refuseDirect is for a request that would act on the record of an earlier import, while the cluster rejects writes for
+// a direct one.
+func refuseDirect(direct wire.DirectImport, cluster string) error {
+	what, next := direct.Describe(cluster)
+	return Refusal("nothing was changed: " + what + "; " + next)
+}
+
 // Switch asks for the sources to be paused and the cluster to be opened.
 func (r Requests) Switch(ctx context.Context, by, cluster string, s wire.SwitchImport) (*wire.Import, error) {
+	now, err := r.Get(ctx, cluster)
+	if err != nil {
+		return nil, err
+	}
+	if now.Direct != "" {
+		return nil, refuseDirect(now.Direct, cluster)
+	}
+
 	if s.Force {
 		return r.change(ctx, cluster, normal("ImportSwitchRequested", by+" requested a forced switch"), force)
 	}
@@ -99,6 +122,15 @@ func (r Requests) Switch(ctx context.Context, by, cluster string, s wire.SwitchI
 
 // Cancel asks for the copy to be dropped and the cluster to be opened.
 func (r Requests) Cancel(ctx context.Context, by, cluster string) (*wire.Import, error) {
+	now, err := r.Get(ctx, cluster)
+	if err != nil {
+		return nil, err
+	}
+	// The cancellation of a failed import reaches the cluster, and opens it whichever import it has.
+	if now.Direct != "" && now.Phase != wire.ImportFailed {
+		return nil, refuseDirect(now.Direct, cluster)
+	}
+
 	return r.change(ctx, cluster, normal("ImportCancelRequested", by+" requested cancellation of the import"), askCancel)
 }
 

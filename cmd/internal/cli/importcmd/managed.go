@@ -120,6 +120,9 @@ func awaitFirstSwitch(call managed.Call) (*wire.Import, error) {
 	if err != nil {
 		return nil, err
 	}
+	if err := managed.RefuseDirectImport(now); err != nil {
+		return nil, err
+	}
 	if now.Phase != wire.ImportSwitched {
 		return call.AwaitReady(now)
 	}

@@ -84,9 +84,6 @@ func (c Call) Import() (*wire.Import, error) {
 
 // SwitchImport performs the cutover.
 func (c Call) SwitchImport(in wire.SwitchImport) (*wire.Import, error) {
-	if err := c.refuseDirectImport(); err != nil {
-		return nil, err
-	}
 	if _, err := c.client.Clusters.SwitchImport(c.cmd.Context(), c.cluster, in); err != nil {
 		return nil, err
 	}
@@ -95,26 +92,18 @@ func (c Call) SwitchImport(in wire.SwitchImport) (*wire.Import, error) {
 
 // CancelImport deletes the copy and opens the cluster.
 func (c Call) CancelImport() (*wire.Import, error) {
-	if err := c.refuseDirectImport(); err != nil {
-		return nil, err
-	}
 	if _, err := c.client.Clusters.CancelImport(c.cmd.Context(), c.cluster); err != nil {
 		return nil, err
 	}
 	return c.AwaitImport(wire.ImportCanceled)
 }
 
-// refuseDirectImport keeps a request from succeeding on the record of an earlier import, while the cluster rejects
-// writes for a later one. The control plane still acts on a failed import, so its cancellation does open the cluster.
-func (c Call) refuseDirectImport() error {
-	i, err := c.Import()
-	if err != nil {
-		return err
-	}
-	if i.Direct == "" || i.Phase == wire.ImportFailed {
+// RefuseDirectImport returns an error if i is an earlier import, and the cluster rejects writes for a direct one.
+func RefuseDirectImport(i *wire.Import) error {
+	if i.Direct == "" {
 		return nil
 	}
-	what, next := i.Direct.Describe(c.cluster)
+	what, next := i.Direct.Describe(i.Cluster)
 	return fmt.Errorf("nothing was changed: %s; %s", what, next)
 }
 

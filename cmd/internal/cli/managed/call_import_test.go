@@ -35,10 +35,7 @@ func TestEarlierImportDoesNotPassForADirectOne(t *testing.T) {
 		}
 		clitest.WantContains(t, "the status", out.String(), "has no importer", "redoubt import --cluster shop --cancel")
 
-		_, err = c.CancelImport()
-		clitest.WantContains(t, "a cancellation", fmt.Sprint(err), "nothing was changed")
-		_, err = c.SwitchImport(wire.SwitchImport{Force: true})
-		clitest.WantContains(t, "a forced switch", fmt.Sprint(err), "nothing was changed")
+		clitest.WantContains(t, "a switch", fmt.Sprint(RefuseDirectImport(i)), "nothing was changed", "has no importer")
 	}
 }
 
