@@ -127,7 +127,7 @@ func TestRequestsNameADirectImport(t *testing.T) {
 		}
 		for _, name := range c.refused {
 			_, err := send[name]()
-			if err == nil || !strings.Contains(err.Error(), "has no importer") {
+			if err == nil || !strings.Contains(err.Error(), "has no importer") || !strings.Contains(err.Error(), "--end") {
 				t.Errorf("%s in phase %q: %v", name, c.phase, err)
 			}
 		}

@@ -239,7 +239,8 @@ func (o *options) run(ctx context.Context, cmd *cobra.Command) error {
 	if err == nil {
 		_, err = fmt.Fprintln(cmd.OutOrStdout(), result)
 	} else if !d.shown.IsZero() && !errors.Is(err, importer.ErrNoImport) {
-		fmt.Fprintln(d.w, "The cluster rejects writes while an import is in progress. Run this command again to resume, with --switch to finish, or with --cancel to give up the import.")
+		fmt.Fprintln(d.w, "The cluster rejects writes while an import is in progress. Run this command again to resume, with --switch to finish, or with --cancel to delete the copied data. "+
+			"If the source is lost, --end keeps a complete copy and accepts writes.")
 	}
 	return err
 }

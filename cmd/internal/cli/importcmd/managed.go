@@ -46,7 +46,16 @@ func (o *options) controlPlaneImports(cmd *cobra.Command, s *target.Session, _ [
 	ctx, cancel := context.WithTimeout(cmd.Context(), connect.ReachTimeout)
 	defer cancel()
 	now, err := api.Clusters.Import(ctx, s.Conn.Cluster)
-	return err == nil && (!now.Phase.Ended() || now.Phase == wire.ImportFailed && (o.end || o.abort)), nil
+	return err == nil && o.concerns(now), nil
+}
+
+// concerns reports whether the command line is about an import of the control plane.
+func (o *options) concerns(i *wire.Import) bool {
+	if i.Phase == wire.ImportFailed {
+		// The control plane can cancel a later, direct import, but not open the cluster with its copy.
+		return o.abort || (o.end && i.Direct == "")
+	}
+	return !i.Phase.Ended()
 }
 
 // runManaged lets the control plane do the work.

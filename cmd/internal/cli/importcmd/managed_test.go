@@ -24,3 +24,14 @@ func TestEndDoesNotGuessThatTheClusterIsEmpty(t *testing.T) {
 		}
 	}
 }
+
+func TestEndReachesADirectImportAfterAFailedOne(t *testing.T) {
+	end, failed := &options{end: true}, wire.Import{Phase: wire.ImportFailed}
+	if !end.concerns(&failed) {
+		t.Error("--end bypasses the control plane's failed import")
+	}
+	failed.Direct = wire.DirectImportRunning
+	if end.concerns(&failed) {
+		t.Error("--end goes to the control plane, which has no copy to open")
+	}
+}

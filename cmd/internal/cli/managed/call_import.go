@@ -104,7 +104,7 @@ func RefuseDirectImport(i *wire.Import) error {
 		return nil
 	}
 	what, next := i.Direct.Describe(i.Cluster)
-	return fmt.Errorf("nothing was changed: %s; %s", what, next)
+	return fmt.Errorf("nothing was changed: %s; %s", what, next+importer.EndAdvice)
 }
 
 // AwaitImport waits for a phase.
@@ -144,7 +144,11 @@ func giveUpImport(i *wire.Import) string {
 	if i.Phase == wire.ImportCopying { // --end refuses a partial copy
 		return "run `" + command + " --cancel` to delete the partial copy"
 	}
-	return "run `" + command + " --end` to keep the copy and accept writes, or `" + command + " --cancel` to delete it"
+	kept := "the copy"
+	if i.Phase == wire.ImportFailed { // only the cluster knows how far it came
+		kept = "the copy, if it is complete,"
+	}
+	return "run `" + command + " --end` to keep " + kept + " and accept writes, or `" + command + " --cancel` to delete it"
 }
 
 // ImportCommands are the command lines that continue an import, up to the cluster's name.
@@ -156,7 +160,7 @@ func (c Call) PrintImport(i *wire.Import, run ImportCommands) error {
 		return output.JSON(c.cmd.OutOrStdout(), i)
 	}
 	if what, next := i.Direct.Describe(i.Cluster); what != "" {
-		return output.Details(c.cmd.OutOrStdout(), [][2]string{{"cluster", i.Cluster}, {"import", what}, {"next", next}})
+		return output.Details(c.cmd.OutOrStdout(), [][2]string{{"cluster", i.Cluster}, {"import", what}, {"next", next + importer.EndAdvice}})
 	}
 	rows := [][2]string{{"cluster", i.Cluster}, {"sources", strings.Join(i.Sources, " ")}, {"import", i.String()}, {"last switch", i.SwitchError}}
 	for _, note := range i.Notes {
@@ -170,7 +174,7 @@ func (c Call) PrintImport(i *wire.Import, run ImportCommands) error {
 		wire.ImportFollowing: run.Switch + " " + i.Cluster,
 		wire.ImportCopied:    "stop the writers, then: " + run.SwitchStopped + " " + i.Cluster,
 		wire.ImportSwitched:  "point your applications at the cluster",
-		wire.ImportFailed:    "fix the cause and start the import again, or run `redoubt import --cluster " + i.Cluster + " --cancel`",
+		wire.ImportFailed:    "fix the cause and start the import again; if the cluster rejects writes and you give up, " + giveUpImport(i),
 	}
 	if i.Problem != "" && awaitsSource(i) {
 		next[i.Phase] = "the import retries by itself; if the source is lost, " + giveUpImport(i)

@@ -33,7 +33,7 @@ func TestEarlierImportDoesNotPassForADirectOne(t *testing.T) {
 		if err := c.PrintImport(i, ImportCommands{}); err != nil || strings.Contains(out.String(), "earlier") {
 			t.Errorf("%v, %s", err, &out)
 		}
-		clitest.WantContains(t, "the status", out.String(), "has no importer", "redoubt import --cluster shop --cancel")
+		clitest.WantContains(t, "the status", out.String(), "has no importer", "redoubt import --cluster shop --cancel", "--end")
 
 		clitest.WantContains(t, "a switch", fmt.Sprint(RefuseDirectImport(i)), "nothing was changed", "has no importer")
 	}
@@ -66,4 +66,15 @@ func TestImportWithoutItsSourceShowsTheWayOut(t *testing.T) {
 		t.Fatal(err)
 	}
 	clitest.WantContains(t, "the switch", notes.String(), "Waiting up to 1m0s", "connection refused", "shop --end")
+}
+
+func TestFailedImportOffersToKeepTheCopy(t *testing.T) {
+	var out strings.Builder
+	cmd := &cobra.Command{}
+	cmd.SetOut(&out)
+	c := Call{cmd, nil, &controlapi.Options{JSON: new(false)}, nil, "shop"}
+	if err := c.PrintImport(&wire.Import{Cluster: "shop", Phase: wire.ImportFailed, Problem: "wrong password"}, ImportCommands{}); err != nil {
+		t.Fatal(err)
+	}
+	clitest.WantContains(t, "the status", out.String(), "start the import again", "shop --end", "shop --cancel")
 }
