@@ -59,13 +59,14 @@ var storageRows = []Row{
 		Area:   AreaLog,
 		Levels: []Level{{Severity: Critical, When: "The bucket lacks log entries that a starting node would need."}},
 		Impact: "Nothing while the nodes run. No node could restart, so their memory may be the last copy of the data.",
-		Advice: "Do not restart nodes, and stop whatever is deleting objects. Unless this is a standby, a node saves its memory by itself. " +
-			"If this lasts, `redoubt status --cluster {cluster}` prints the command that saves the data.",
+		Advice: "Do not restart nodes, and stop whatever is deleting objects. A node normally saves its memory by itself, but not in a standby or under a primary of an earlier release. " +
+			"In those cases, or if this lasts, save the data with the command that `redoubt status --cluster {cluster}` prints.",
 		Steps: []string{
 			"**Do not restart nodes.**",
 			"Stop whatever is deleting objects, such as a lifecycle rule on the bucket.",
 			"Wait for the snapshot that a node saves from its memory. If the condition ends, continue with [LogGap](#loggap). " +
-				"No node does that in a standby, or if the nodes' data differs. A node that has tried logs `the repair failed` with the reason. " +
+				"Go to the next step at once in a standby, if the nodes' data differs, or if the primary runs release 880de4ed or earlier, which does not ask for that snapshot. " +
+				"A node that has tried logs `the repair failed` with the reason. " +
 				"The condition also stays while the primary logs `cannot make sure that object storage has the data key`.",
 			"Otherwise run `redoubt status --cluster {cluster}`, which lists the missing entries and names a suitable node.",
 			"On that node's machine, run `redoubt snapshot create --cluster {cluster} --from-node NODE` to [save its memory](disaster-recovery.md#save-a-nodes-memory). " +

@@ -26,7 +26,10 @@ func NewStatus() *cobra.Command {
 		Use: "status", Short: "Show the status of shards, nodes, the log and snapshots",
 		Long: `On a server, without --cluster, shows the health of all servers and clusters, and what
 to do about each condition. That also works while etcd or the API is down.
-Each primary checks for this command that the bucket still has its log.
+Each primary checks for this command that the bucket still has its log. A primary of an
+earlier release cannot, so its last periodic check counts: health can stay ok for about a
+minute after a segment has vanished, or 30 minutes in an idle shard. With --cluster, the
+command checks the bucket itself, whatever the nodes' release.
 
 For a cluster, it shows each shard: its primary and the time left on the primary's lease,
 its nodes and the last entry each has applied, the size of the log head in etcd, the
