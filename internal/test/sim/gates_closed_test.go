@@ -44,7 +44,7 @@ func popsInOrder(s *gateScene) error {
 
 	open := s.shut(s)
 	for _, w := range waiters {
-		w.wait(s.pop("jobs"))
+		w.wait(s.waitingPop("jobs"))
 	}
 	open()
 	time.Sleep(settle) // a client that reads its backlog leaves the queue
@@ -53,15 +53,19 @@ func popsInOrder(s *gateScene) error {
 	for _, w := range waiters {
 		got = append(got, w.answer())
 	}
-	// Two uploads get their memory at once: one within the budget, and one as the overdraft.
+	// Two uploads get their memory at once: one within the budget, and one as the overdraft. While the scheduler delays
+	// one of them, any number of others can finish. So each may run late, but overtakes at most one.
 	slack := 0
 	if s.upload {
 		slack = 1
 	}
-	for i, job := range got {
-		if ran := slices.Index(want, job); ran < 0 || ran > i+slack {
-			return fmt.Errorf("in the order of their arrival, the clients got the jobs %.20q", got)
-		}
+	fair := slices.Equal(slices.Sorted(slices.Values(got)), want)
+	for arrived, job := range got {
+		ran := slices.Index(want, job)
+		fair = fair && ran >= arrived-slack
+	}
+	if !fair {
+		return fmt.Errorf("in the order of their arrival, the clients got the jobs %.20q", got)
 	}
 	return nil
 }

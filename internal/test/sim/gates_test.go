@@ -29,6 +29,9 @@ const (
 	smallHead = 2 << 20
 )
 
+// Two uploads of this size do not fit into the budget together.
+const uploadSize = tinyClientMemory * 5 / 8
+
 // moment is enough for a request to arrive and for a healthy commit.
 const moment = 10 * time.Millisecond
 
@@ -271,6 +274,14 @@ func (s *gateScene) pop(key string) string {
 	return "LPOP " + key
 }
 
+// waitingPop is pop, as the very command that waits. A pop after an upload would race with the next upload.
+func (s *gateScene) waitingPop(key string) string {
+	if s.upload {
+		return request("EVAL", "return redis.call('LPOP', KEYS[1])", "1", key, strings.Repeat("x", uploadSize))
+	}
+	return s.pop(key)
+}
+
 // A waiter is a client whose next request waits once the gate is closed.
 type waiter struct {
 	*commandtest.Talker
@@ -301,9 +312,8 @@ func (s *gateScene) newWaiter(forwarded bool) *waiter {
 
 // ask sends a request, and gives it time to arrive.
 func (w *waiter) ask(r string) {
-	if w.scene.upload {
-		// Two of these do not fit into the budget together.
-		r = request("SET", "upload", strings.Repeat("x", tinyClientMemory*5/8)) + "\r\n" + r
+	if w.scene.upload && len(r) < uploadSize {
+		r = request("SET", "upload", strings.Repeat("x", uploadSize)) + "\r\n" + r
 		w.earlier++
 	}
 	w.Send(r)
