@@ -13,8 +13,8 @@
 // The tiers ci and all add the static checks, the race detector and the broken variants. Only all runs every
 // test at its full length. With -after-core, ci does not repeat what the last run of core has passed.
 //
-// In the tier all, each long test of a whole cluster is a job of its own. Several run at once, as far as their CPU time
-// in the last run allows, and the longest starts first.
+// In the tiers all and changed, each long test of a whole cluster is a job of its own. Several run at once, as far as
+// their CPU time in long_tests.json allows, and the longest starts first. The flag -record updates that file.
 //
 // With -resume, the result of each job is saved in bin/results as it ends, under a checksum of the work tree. A later
 // run on the same tree takes over these results, including the failures, and runs only the other jobs. An interrupted
@@ -34,7 +34,6 @@ import (
 	"errors"
 	"flag"
 	"fmt"
-	"io/fs"
 	"os"
 	"os/signal"
 	"regexp"
@@ -69,6 +68,9 @@ func run(args []string) (err error) {
 		flags.BoolVar(&s.resume, "resume", false, "save the result of each job, and run none that has one for this tree")
 		flags.Var(&s.shard, "shard", "run only part `K/N` of the tests and checks")
 	}
+	if s.tier.separates() {
+		flags.BoolVar(&s.record, "record", false, "write the times of the long tests that pass to "+timesFile)
+	}
 	if s.tier == stress {
 		flags.Func("run", "stress the tests whose names match this `regexp`, instead of those of the change", func(pattern string) (err error) {
 			s.only, err = regexp.Compile(pattern)
@@ -89,9 +91,9 @@ func run(args []string) (err error) {
 			return err
 		}
 	}
-	if s.tier == all {
-		s.measured, err = readRecords(recordFile(all))
-		if err != nil && !errors.Is(err, fs.ErrNotExist) {
+	if s.tier.separates() {
+		s.measured, err = readRecords(timesFile)
+		if err != nil {
 			return err
 		}
 	}

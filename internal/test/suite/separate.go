@@ -2,6 +2,7 @@ package main
 
 import (
 	"cmp"
+	"maps"
 	"math"
 	"path/filepath"
 	"slices"
@@ -9,14 +10,17 @@ import (
 
 // The long tests of whole clusters mostly wait. So each gets a process of its own, and several run side by side.
 
+// timesFile has the time and the CPU time of each such test. It is committed, so that a fresh clone can plan with it.
+const timesFile = "internal/test/suite/long_tests.json"
+
 // coresPerSlot leaves a quarter of each CPU for the bursts of such tests.
 const coresPerSlot = 0.75 / slotsPerCPU
 
-// usualSlots is for a test that no earlier run has measured. Most take a third of a core.
+// usualSlots is for a test that timesFile lacks. Most take a third of a core.
 const usualSlots = 2
 
 // separated gives each long test of a whole cluster its own job. These jobs come first, and the longest before the
-// others. earlier is the last run, and may be nil.
+// others, according to the records in earlier.
 func separated(jobs []job, tests map[string][]test, earlier []record) []job {
 	var single, rest []job
 	for _, j := range jobs {
@@ -37,6 +41,7 @@ func separated(jobs []job, tests map[string][]test, earlier []record) []job {
 		case len(long) == 0:
 			rest = append(rest, j)
 		case len(long) < len(own):
+			j.picked = slices.DeleteFunc(slices.Clone(j.picked), func(name string) bool { return slices.Contains(long, name) })
 			rest = append(rest, j.without(long))
 		}
 	}
@@ -57,8 +62,24 @@ func (j job) only(test string) job {
 	j.tests = test
 	j.run = "^" + test + "$"
 	j.skip = ""
+	j.picked = nil
 	j.program = filepath.Join("bin", "tests", j.pkg+".test")
 	return j
+}
+
+// withNewTimes returns the records of separated jobs, updated with those that have passed. They are sorted by name,
+// and rounded so that the file changes little.
+func withNewTimes(earlier []record, results []result) []record {
+	times := map[string]record{}
+	for _, r := range earlier {
+		times[r.Job] = r
+	}
+	for _, r := range results {
+		if r.program != "" && r.err == nil {
+			times[r.name()] = record{Job: r.name(), Seconds: math.Ceil(r.wall.Seconds()), CPUSeconds: math.Ceil(r.cpu.Seconds())}
+		}
+	}
+	return slices.SortedFunc(maps.Values(times), func(a, b record) int { return cmp.Compare(a.Job, b.Job) })
 }
 
 // slotsFor returns the slots that cover the share of the CPUs which a job took.

@@ -1,9 +1,12 @@
 package main
 
 import (
+	"errors"
+	"reflect"
 	"slices"
 	"strings"
 	"testing"
+	"time"
 )
 
 func TestLongTestsRunSideBySideAndOnce(t *testing.T) {
@@ -56,5 +59,39 @@ func TestLongestTestStartsFirstWithItsShare(t *testing.T) {
 	}
 	if !slices.Equal(names, []string{"TestWaits", "TestBusy", "TestNew"}) || !slices.Equal(slots, []int{1, 4, usualSlots}) {
 		t.Errorf("got the jobs %q with the slots %v", names, slots)
+	}
+}
+
+func TestPickedLongTestsAreSeparated(t *testing.T) {
+	tests := map[string][]test{"p": {{name: "TestLong", opening: "Exhaustive"}, {name: "TestOther", opening: "Exhaustive"}, {name: "TestShort"}}}
+	picked := narrow([]job{{rule: rule{pkg: "p", kind: cluster}}}, tests, func(_ string, t test) bool { return t.name != "TestOther" })
+
+	var ran []string
+	for _, j := range separated(picked, tests, nil) {
+		own := j.among(tests["p"])
+		if len(own) != 1 {
+			t.Fatalf("%s runs %v", j.name(), own)
+		}
+		ran = append(ran, own[0].name)
+		if err := (outcome{ended: map[string]testResult{own[0].name: {}}}).checkSelection(j); err != nil {
+			t.Errorf("%s: %v", j.name(), err)
+		}
+	}
+	if !slices.Equal(ran, []string{"TestLong", "TestShort"}) {
+		t.Errorf("ran %q", ran)
+	}
+}
+
+func TestOnlyPassedLongTestsUpdateTheirTimes(t *testing.T) {
+	whole := job{rule: rule{pkg: "p"}}
+	earlier := []record{{Job: "p (TestFails)", Seconds: 100}, {Job: "p (TestPasses)", Seconds: 200}}
+	got := withNewTimes(earlier, []result{
+		{job: whole, wall: time.Second},
+		{job: whole.only("TestFails"), wall: time.Second, err: errors.New("failed")},
+		{job: whole.only("TestPasses"), wall: 9500 * time.Millisecond, cpu: 2 * time.Second},
+	})
+	want := []record{{Job: "p (TestFails)", Seconds: 100}, {Job: "p (TestPasses)", Seconds: 10, CPUSeconds: 2}}
+	if !reflect.DeepEqual(got, want) {
+		t.Errorf("got %+v, want %+v", got, want)
 	}
 }

@@ -31,11 +31,12 @@ type suite struct {
 	tier     tier
 	whole    bool     // neither packages nor single tests are selected
 	earlier  []record // of tests that are not repeated
-	measured []record // the tier's last run, if it separates long tests
+	measured []record // of long tests, if the tier separates them
 	required []requirement
 	cpus     int
 	change   change // in the tiers changed and stress
 	resume   bool   // keep a journal, and continue it
+	record   bool   // update timesFile
 	shard    shard
 	dryRun   bool // only list the tests that the tier picks
 
@@ -100,7 +101,7 @@ func (s *suite) run(ctx context.Context, patterns []string) error {
 	}
 	jobs = s.shard.jobs(jobs, s.tests)
 	jobs, s.results = withoutIdle(jobs, s.tests, s.tier)
-	if s.tier == all {
+	if s.tier.separates() {
 		jobs = separated(jobs, s.tests, s.measured)
 	}
 	if s.resume {
@@ -121,6 +122,9 @@ func (s *suite) run(ctx context.Context, patterns []string) error {
 	s.schedule(ctx, jobs)
 	records := recordsOf(s.results)
 	err = errors.Join(report(s.out, s.results), writeRecords(filepath.Join(s.dir, recordFile(s.tier)), records))
+	if s.record {
+		err = errors.Join(err, writeRecords(filepath.Join(s.dir, timesFile), withNewTimes(s.measured, s.results)))
+	}
 	if ctx.Err() != nil {
 		// A list of the required tests that have yet to run would only bury the failures.
 		return errors.Join(context.Cause(ctx), err)

@@ -27,6 +27,9 @@ func (t tier) picks() bool { return t == changed || t == stress || t == threshol
 // full reports whether no test is shortened or left to a later tier.
 func (t tier) full() bool { return t == all || t == changed || t == stress }
 
+// separates reports whether each long test of a whole cluster is a job of its own.
+func (t tier) separates() bool { return t == all || t == changed }
+
 // skips reports whether the test's first statement skips it in this tier.
 func (t tier) skips(test test) bool {
 	switch test.opening {
