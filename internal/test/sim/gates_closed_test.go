@@ -35,16 +35,19 @@ func TestWaitingChangesNoReply(t *testing.T) { atEachGate(t, popsOutwaitTimeouts
 // popsInOrder lines up clients that pop from one list, so each element shows when its command ran.
 func popsInOrder(s *gateScene) error {
 	var waiters []*waiter
-	var want []string
+	var want, pops []string
 	for i := range 5 {
 		want = append(want, strconv.Itoa(i))
 		s.must(request("RPUSH", "jobs", s.job(want[i])))
 		waiters = append(waiters, s.newWaiter(false))
 	}
+	for _, w := range waiters {
+		pops = append(pops, w.beginPop("jobs"))
+	}
 
 	open := s.shut(s)
-	for _, w := range waiters {
-		w.wait(s.waitingPop("jobs"))
+	for i, w := range waiters {
+		w.wait(pops[i])
 	}
 	open()
 	time.Sleep(settle) // a client that reads its backlog leaves the queue

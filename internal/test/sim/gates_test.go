@@ -27,10 +27,12 @@ const (
 	hugeValue = 700 << 10
 	// smallHead is a log head that throttles writes from 1.5 MiB, and has an append queue of 1 MiB.
 	smallHead = 2 << 20
+	// uploadMemory has room for one upload, but not for two.
+	uploadMemory = 400 << 10
+	uploadSize   = uploadMemory * 5 / 8
+	// uploadStart takes an upload past the small steps by which its buffer grows, each of which may wait.
+	uploadStart = 32 << 10
 )
-
-// Two uploads of this size do not fit into the budget together.
-const uploadSize = tinyClientMemory * 5 / 8
 
 // moment is enough for a request to arrive and for a healthy commit.
 const moment = 10 * time.Millisecond
@@ -69,7 +71,7 @@ var gates = []gate{
 		shutTakes: 300 * time.Millisecond, staysShut: 700 * time.Millisecond, jobSize: largeJob, holdsReads: true, backlog: true,
 	},
 	{
-		name: "requests", configure: clientMemory(tinyClientMemory), shut: stallUploads,
+		name: "requests", configure: clientMemory(uploadMemory), shut: stallUploads,
 		shutTakes: 100 * time.Millisecond, staysShut: 700 * time.Millisecond, holdsReads: true, upload: true,
 	},
 	{
@@ -190,7 +192,7 @@ func stallReaders(s *gateScene, writes ...string) (open func()) {
 
 // stallUploads fills the clients' memory with requests that never end.
 func stallUploads(s *gateScene, writes ...string) (open func()) {
-	open = s.stallUntilFull(request("SET", "stalled", strings.Repeat("x", tinyClientMemory*3/4))[:tinyClientMemory/2])
+	open = s.stallUntilFull(request("SET", "stalled", strings.Repeat("x", uploadMemory*3/4))[:uploadMemory/2])
 	s.start(writes...)
 	return open
 }
@@ -274,19 +276,12 @@ func (s *gateScene) pop(key string) string {
 	return "LPOP " + key
 }
 
-// waitingPop is pop, as the very command that waits. A pop after an upload would race with the next upload.
-func (s *gateScene) waitingPop(key string) string {
-	if s.upload {
-		return request("EVAL", "return redis.call('LPOP', KEYS[1])", "1", key, strings.Repeat("x", uploadSize))
-	}
-	return s.pop(key)
-}
-
 // A waiter is a client whose next request waits once the gate is closed.
 type waiter struct {
 	*commandtest.Talker
 	scene   *gateScene
-	earlier int // replies that precede the one to that request
+	earlier int  // replies that precede the one to that request
+	begun   bool // it has sent the start of that request
 }
 
 // newWaiter must be called while the gate is open.
@@ -310,9 +305,26 @@ func (s *gateScene) newWaiter(forwarded bool) *waiter {
 	return w
 }
 
+// beginPop returns what is left to send of a pop that waits exactly once. It must be called while the gate is open.
+func (w *waiter) beginPop(key string) (rest string) {
+	s := w.scene
+	if !s.upload {
+		return s.pop(key)
+	}
+
+	// The pop is the upload itself. A separate one would race with the next client's.
+	r := request("EVAL", "return redis.call('LPOP', KEYS[1])", "1", key, strings.Repeat("x", uploadSize))
+	if _, err := io.WriteString(w.Conn, r[:uploadStart]); err != nil {
+		s.t.Fatal(err)
+	}
+	w.begun = true
+	time.Sleep(moment)
+	return r[uploadStart:]
+}
+
 // ask sends a request, and gives it time to arrive.
 func (w *waiter) ask(r string) {
-	if w.scene.upload && len(r) < uploadSize {
+	if w.scene.upload && !w.begun {
 		r = request("SET", "upload", strings.Repeat("x", uploadSize)) + "\r\n" + r
 		w.earlier++
 	}
