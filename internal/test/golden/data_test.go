@@ -133,7 +133,7 @@ func hasResources(t *testing.T, r *Release, l *Laptop) {
 }
 
 // What a released dev has left in its folder, today's opens: its data, the clusters that
-// its control plane runs, and their data. All of it goes on from there.
+// its control plane runs, and their data. All of it takes writes, fails over and restores.
 func TestDataOpens(t *testing.T) {
 	t.Parallel()
 	for _, r := range Releases(t) {
@@ -151,7 +151,7 @@ func TestDataOpens(t *testing.T) {
 			serves(t, shop)
 			for what, d := range map[string]Databases{"dev": l.Databases(), Cluster: shop} {
 				if err := errors.Join(
-					d(0).Append(t.Context(), "greeting", " again").Err(),
+					d(0).Append(t.Context(), "greeting", appended).Err(),
 					d(0).XAdd(t.Context(), &redis.XAddArgs{Stream: "events", Values: []string{"type", "new"}}).Err(),
 					d(0).HSet(t.Context(), "large:hash", "new", "field").Err(),
 				); err != nil {
@@ -163,8 +163,9 @@ func TestDataOpens(t *testing.T) {
 			if out := l.Run("snapshot", "verify"); !strings.Contains(out, "golden: ok") || !strings.Contains(out, "today: ok") {
 				t.Errorf("snapshot verify:\n%s", out)
 			}
-			l.Run("cluster", "update", Cluster, "--num-replicas-per-shard", "1", "--wait")
-			l.Run("cluster", "snapshot", "create", "today", "--cluster-name", Cluster, "--wait")
+			primary := takesWritesAndFailsOver(t, l)
+			restoresIntoACopy(t, l, primary)
+			managedFailsOverAndRestores(t, l)
 			l.Stop()
 		})
 	}

@@ -7,9 +7,9 @@
 // segments, snapshots, the control plane's resources and the clusters it runs. What
 // follows from it is the same: every value, encoding and expiry, every field of a resource.
 //
-// What users wrote for a release runs with later versions and gets the same answers:
-// scripts with redoubt's commands and with requests to the API, a Terraform configuration,
-// a program with the Go packages. More may be there than there was, and nothing is gone.
+// What users wrote for the latest release runs today and gets the same answers: scripts with
+// redoubt's commands and with requests to the API, a Terraform configuration, a program with the
+// Go client. More may be there than there was, and nothing is gone.
 //
 // # What a release has
 //
@@ -20,6 +20,9 @@
 //	recovered.txt   the same when its segments are all that is left
 //	cluster.txt     the same of another cluster that its control plane runs
 //	resources.json  what its API lists
+//
+// Only the latest release also has:
+//
 //	programs/       what users wrote for it: scripts, each run beside a dev on that folder,
 //	                and what they need
 //	surface.txt     what users see: commands with their flags, metrics, fields of INFO and
@@ -39,20 +42,17 @@
 //	sharded.txt     every key of that cluster, and the replies to "# sharded questions"
 //	master.key      if that is encrypted: the key, which protects nothing else
 //
-// What its Go packages exported is read from its source, in the clone's history.
-//
-// `make ci` opens the data of every release and level, but checks the programs, surface and exports of
-// the latest release only. `make test-all` checks those of all.
+// `make ci` opens the data of every release and level, writes to it, fails over and restores it.
 //
 // # A new release
 //
-// is added with a copy of the last one's programs/, extended by what is new and without the slow steps
-// that earlier releases' programs already run, and
+// takes over the last one's programs/, extended by what is new, and is recorded with
 //
 //	go run ./internal/test/golden/make COMMIT
 //
-// Its programs must cover the commands, the API, the Go packages and Terraform. Name it in the tests'
-// constant latest, and in testenv.Previous.
+// Its programs must cover the commands, the API, the Go client and Terraform, and use only what its
+// manual shows. Delete the last release's surface.txt. Name the new one in the tests' constant latest,
+// and in testenv.PreviousCommit.
 //
 // A level is added with the same command, with its level.txt instead. Those before it stay as they are:
 // never fix a failing test by recording its answers again. A version that stores something in a new way

@@ -13,7 +13,8 @@ import (
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 )
 
-// What a commit stored that brought a level, today's opens, from wherever it is.
+// What a commit stored that brought a level, today's opens, from wherever it is. It then takes writes,
+// fails over and restores.
 func TestLevelsOpen(t *testing.T) {
 	t.Parallel()
 	for _, r := range Levels(t) {
@@ -26,6 +27,11 @@ func TestLevelsOpen(t *testing.T) {
 			answersAsThen(t, r, levelAnswerFile, staleDatabases(t, l))
 			wholeLog(t, l)
 			mergeEqualsReplay(t, l, r.levelFlags()...)
+			if strings.Contains(r.Read(levelFile), "] export stop ") {
+				l.Run("export", "--resume-writes")
+			}
+			primary := takesWritesAndFailsOver(t, l)
+			restoresIntoACopy(t, l, primary, r.levelFlags()...)
 			l.Stop()
 		})
 	}
@@ -38,6 +44,7 @@ func staleDatabases(t *testing.T, l *Laptop) Databases {
 }
 
 // A sharded cluster opens with every key exactly once, and its unfinished resharding can be completed.
+// It then takes writes, fails over and restores.
 func TestShardedLevelsOpen(t *testing.T) {
 	t.Parallel()
 	sharded := slices.DeleteFunc(Levels(t), func(r *Release) bool { return !r.has("sharded") })
@@ -74,6 +81,9 @@ func TestShardedLevelsOpen(t *testing.T) {
 			mergeEqualsReplay(t, l)
 			l.Run("reshard", "--resume", "--rate", "0")
 			check(2)
+			l.Restart("--replicas", "1")
+			primary := takesWritesAndFailsOver(t, l)
+			restoresInPlace(t, l, primary)
 			l.Stop()
 		})
 	}

@@ -97,8 +97,7 @@ func (r *Release) run(l *Laptop, tools Tools, script string) ([]byte, error) {
 			"PATH=" + tools.bin + ":" + os.Getenv("PATH"), "REDOUBT_DIR=" + l.Dir,
 			"REDOUBT_API=" + l.Endpoints.API.URL, "REDOUBT_API_CA=" + l.Endpoints.API.CAFile, "REDOUBT_TOKEN=" + strings.TrimSpace(string(token)),
 			"ETCD=" + l.Etcd[0], "S3=" + l.S3.Endpoint, "AWS_ACCESS_KEY_ID=" + l.S3.AccessKey, "AWS_SECRET_ACCESS_KEY=" + l.S3.SecretKey,
-			"METRICS=" + l.Metrics, "REDIS=redis://" + source.Addr, "SPARE_ETCD=" + spareEtcd,
-			"NODE=" + l.Nodes[0].Address, "STANDBY_DIR=" + standbyDir,
+			"REDIS=redis://" + source.Addr, "SPARE_ETCD=" + spareEtcd, "STANDBY_DIR=" + standbyDir,
 			"TF_CLI_CONFIG_FILE=" + filepath.Join(dir, "terraform.rc"), "CHECKPOINT_DISABLE=1",
 		}, environment...),
 	})

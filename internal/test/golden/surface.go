@@ -196,52 +196,6 @@ func (s Surface) addCommands(t testenv.TB, program string, words ...string) {
 	}
 }
 
-// addHidden takes in the commands of an earlier surface that the program still has, but lists under another name or
-// not at all. So their flags and defaults are compared too.
-func (s Surface) addHidden(t testenv.TB, program string, earlier Surface) {
-	t.Helper()
-	for _, name := range slices.Sorted(maps.Keys(earlier)) {
-		if s[name] == nil && hidden(t, program, name) {
-			s.addCommands(t, program, strings.Fields(name)[1:]...)
-		}
-	}
-}
-
-// hidden says whether the program still takes a command or a flag that its help does not
-// list, such as a deprecated one. What is hidden has no default to compare.
-func hidden(t testenv.TB, program, missing string) bool {
-	t.Helper()
-	words := strings.Fields(missing)
-	if words[0] != "redoubt" {
-		return false
-	}
-	flag := ""
-	if i := slices.IndexFunc(words, func(w string) bool { return w[0] == '-' }); i > 0 {
-		flag, words = words[i], words[:i]
-	}
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
-	defer cancel()
-	name, _, isDefault := strings.Cut(flag, "=")
-	args := append(slices.Clone(words[1:]), "--help")
-	if flag != "" && !isDefault {
-		args = append(args, flag)
-	}
-	out, _, err := fullHelp(ctx, program, args)
-	if err != nil {
-		t.Fatalf("%v", err)
-	}
-	switch {
-	case flag == "":
-		// A word that is no command is an argument, and gets the help of the command before it.
-		parent, last := strings.Join(words[:len(words)-1], " "), words[len(words)-1]
-		alias := regexp.MustCompile(`\nUsage:\n  ` + parent + ` [a-z].*\n\nAliases:\n.*, ` + last + `[,\n]`)
-		return alias.MatchString(out) || strings.Contains(out, "\n  "+missing+" ") || strings.Contains(out, "\n  "+missing+"\n")
-	case isDefault:
-		return !strings.Contains(out, name+" ") && !strings.Contains(out, name+"[")
-	}
-	return !strings.Contains(out, "unknown ")
-}
-
 var (
 	sample = regexp.MustCompile(`^(\w+)(?:\{(.*)\})? `)
 	label  = regexp.MustCompile(`(\w+)="(?:[^"\\]|\\.)*"`)

@@ -185,6 +185,9 @@ func (f *filler) complete() {
 	}
 	var missing []string
 	for name, c := range commands {
+		if strings.Contains(name, "|") {
+			continue // a subcommand; sent has only first words
+		}
 		if slices.Contains(c.Flags, "write") && !f.sent[name] && name != "migrate" { // which a node refuses
 			missing = append(missing, name)
 		}
@@ -214,7 +217,7 @@ func (f *filler) makeCluster() {
 	f.dbs = f.dev.Cluster(golden.Cluster, golden.User, golden.Password)
 	f.all(0)
 	f.dbs = own
-	f.dev.Run("cluster", "snapshot", "create", "kept", "--cluster-name", golden.Cluster, "--tags", "team=golden", "--wait")
+	f.dev.Run("snapshot", "create", "kept", "--cluster", golden.Cluster, "--tags", "team=golden")
 	f.dbs = f.dev.Cluster(golden.Cluster, golden.User, golden.Password)
 	f.run(0, "set", "after", "the snapshot")
 	f.dbs = own

@@ -3,8 +3,8 @@
 //
 //	go run ./internal/test/golden/make COMMIT
 //
-// COMMIT is the released one, which also names the folder. Its programs/ is there already: a
-// copy of the last release's, with what is new. Data that is there is kept. If there is a
+// COMMIT is the released one, which also names the folder. Its programs/ is there already: the
+// last release's, with what is new. Data that is there is kept. If there is a
 // level.txt instead, the commit is one that brought a level.
 package main
 

@@ -1,5 +1,4 @@
-// Command program was written for this release, with the packages that other modules can
-// import.
+// Command program uses the Go client, the only Go API that the manual of this release shows.
 package main
 
 import (
@@ -9,22 +8,16 @@ import (
 	"fmt"
 	"log"
 	"os"
-	"path/filepath"
 	"time"
-
-	"github.com/redis/go-redis/v9"
 
 	"github.com/redoubtdb/redoubt/control/client"
 	"github.com/redoubtdb/redoubt/control/wire"
-	"github.com/redoubtdb/redoubt/node/endpoint"
-	"github.com/redoubtdb/redoubt/node/keyspace"
-	"github.com/redoubtdb/redoubt/snapshot/rdb"
 )
 
 func main() {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
-	if err := errors.Join(manage(ctx), relay(ctx), load(filepath.Join(os.Getenv("REDOUBT_DIR"), "s3", "redoubt", "dev", "snapshots", "golden", "0000.rdb"))); err != nil {
+	if err := manage(ctx); err != nil {
 		log.Fatal(err)
 	}
 }
@@ -83,7 +76,22 @@ func manage(ctx context.Context) error {
 		return err
 	}
 	say("restore", restore.State, ", deleted ", restore.Deleted, " of ", plan.Delete.Count, ", indexes ", plan.Indexes)
-	return regions(ctx, c)
+	return errors.Join(regions(ctx, c), operate(ctx, c))
+}
+
+// operate reads the health report, and postpones the finalization of an upgrade.
+func operate(ctx context.Context, c *client.Client) error {
+	health, err := c.Conditions(ctx)
+	if err != nil {
+		return err
+	}
+	say("machines", len(health.Machines))
+	done, err := c.Clusters.FinalizeUpgrade(ctx, "shop", wire.FinalizeUpgrade{After: "30d"})
+	if err != nil {
+		return err
+	}
+	say("finalized level", done.Level)
+	return nil
 }
 
 // regions asks for changes of region, which a cluster without a mirror refuses.
@@ -103,46 +111,6 @@ func regions(ctx context.Context, c *client.Client) error {
 			return fmt.Errorf("%s without a mirror: %v", what, err)
 		}
 		say(what, refusal.Status)
-	}
-	return nil
-}
-
-// relay reads from the dev's own cluster through a sidecar.
-func relay(ctx context.Context) error {
-	sidecar, err := endpoint.OpenSidecar(endpoint.SidecarConfig{Nodes: []string{os.Getenv("NODE")}, Listen: "127.0.0.1:0"})
-	if err != nil {
-		return err
-	}
-	defer sidecar.Close()
-	c := redis.NewClient(&redis.Options{Addr: sidecar.Addr(), ReadTimeout: time.Minute})
-	defer c.Close()
-	greeting, err := c.Get(ctx, "greeting").Result()
-	say("sidecar", greeting)
-	return err
-}
-
-// load reads a document and the index definitions from a snapshot's file.
-func load(file string) error {
-	f, err := os.Open(file)
-	if err != nil {
-		return err
-	}
-	defer f.Close()
-	ks := keyspace.New(keyspace.Config{Databases: 16})
-	defer ks.Close()
-	if _, err := rdb.Select(f, ks, func(_ int, key []byte) bool { return string(key) == "document" }); err != nil {
-		return err
-	}
-	document, ok := ks.DB(0).Lookup([]byte("document"))
-	if !ok {
-		return errors.New("the snapshot has no document")
-	}
-	say("document", ks.Len(), " key: ", document.JSON().Root().String())
-	var digester keyspace.Digester
-	digester.Add(0, document)
-	say("digest", digester.Digest())
-	for _, d := range ks.Indexes().All() {
-		say("index "+d.Name, d.Args, ks.Indexes().Aliases())
 	}
 	return nil
 }

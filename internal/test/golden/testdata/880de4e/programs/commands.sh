@@ -41,7 +41,7 @@ at redoubt version --json
 at redoubt wal cat --from 2 --to 4 --origins --json
 at redoubt wal verify --json
 at redoubt snapshot ls --json
-at redoubt cluster snapshot show kept --json
+at redoubt snapshot show kept --cluster shop --json
 at redoubt host ls --json
 at redoubt token create --role read --clusters 'shop,shop-*' --description 'of a script' --expires-in 1h --json
 

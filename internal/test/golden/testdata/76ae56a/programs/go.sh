@@ -1,2 +1,0 @@
-# The Go program in this folder, built with the packages of redoubt.
-program

@@ -1,3 +1,0 @@
-# shellcheck shell=bash
-# The Go program in this folder, built with the packages of redoubt.
-program
