@@ -122,8 +122,6 @@ func parse(path string, content []byte) (all []Directive, err error) {
 	for number, line := range lines(text) {
 		words, ok := resp.SplitArgs([]byte(line))
 		switch {
-		case strings.ContainsRune(line, 0):
-			return nil, fmt.Errorf("%s: line %d has a zero byte: save the file as text in UTF-8", path, number)
 		case !ok:
 			return nil, fmt.Errorf("%s: line %d: a quote is not closed, or has no space after it", path, number)
 		case len(words) == 0 || !name.Match(words[0]):
