@@ -173,6 +173,7 @@ func TestProblems(t *testing.T) {
 		{"POST", all, `{`, nil, wire.ProblemMalformed, "not JSON"},
 		{"POST", all, good + `{}`, nil, wire.ProblemMalformed, "trailing data"},
 		{"POST", all, `{"name":"a","name":"b"}`, nil, wire.ProblemMalformed, "twice"},
+		{"POST", all, `{"name":"a","tags":{"team":"a","te\u0061m":"b"}}`, nil, wire.ProblemMalformed, "team"},
 		{"POST", all, `{"name":"a","tags":` + strings.Repeat(`{"a":`, 20) + `1` + strings.Repeat(`}`, 20) + `}`, nil, wire.ProblemMalformed, "nested"},
 		{"POST", all, `{"name":"` + strings.Repeat("a", api.MaxBody) + `"}`, nil, wire.ProblemTooLarge, "bytes"},
 		{"POST", all, good, map[string]string{"Content-Type": "text/plain"}, wire.ProblemMediaType, "application/json"},

@@ -3,6 +3,7 @@ package api
 import (
 	"bytes"
 	"encoding/json"
+	"encoding/json/jsontext"
 	"errors"
 	"fmt"
 	"io"
@@ -54,16 +55,8 @@ func (r *request) optionalFields() (fields, error) {
 }
 
 func parseFields(body []byte) (fields, error) {
-	d := json.NewDecoder(bytes.NewReader(body))
-	d.UseNumber()
-	if t, err := d.Token(); err != nil || t != json.Delim('{') {
-		return nil, malformed("the body must be one JSON object")
-	}
-	if err := walkObject(d, 1); err != nil {
+	if err := checkObject(body); err != nil {
 		return nil, err
-	}
-	if _, err := d.Token(); !errors.Is(err, io.EOF) {
-		return nil, malformed("the body must be one JSON object, with no trailing data")
 	}
 	var f fields
 	if err := json.Unmarshal(body, &f); err != nil {
@@ -72,55 +65,28 @@ func parseFields(body []byte) (fields, error) {
 	return f, nil
 }
 
-// walkObject reads the rest of an object. It refuses names that are in it twice, of
-// which encoding/json would take the last, and great depth.
-func walkObject(d *json.Decoder, depth int) error {
-	if depth > maxDepth {
-		return malformed("the body is nested more than %d levels deep", maxDepth)
+// checkObject requires one JSON object of limited depth. It refuses a duplicate name, of which encoding/json would
+// take the last.
+func checkObject(body []byte) error {
+	// encoding/json replaces invalid UTF-8.
+	d := jsontext.NewDecoder(bytes.NewReader(body), jsontext.AllowInvalidUTF8(true))
+	if first, err := d.ReadToken(); err != nil || first.Kind() != '{' {
+		return malformed("the body must be one JSON object")
 	}
-	seen := map[string]bool{}
-	for d.More() {
-		t, err := d.Token()
-		if err != nil {
+	for d.StackDepth() > 0 {
+		_, err := d.ReadToken()
+		syntax, _ := errors.AsType[*jsontext.SyntacticError](err)
+		switch {
+		case syntax != nil && errors.Is(syntax, jsontext.ErrDuplicateName):
+			return malformed("the field %q appears twice in the body", syntax.JSONPointer.LastToken())
+		case err != nil:
 			return malformed("the body is not JSON: %v", err)
-		}
-		name, _ := t.(string)
-		if seen[name] {
-			return malformed("the field %q appears twice in the body", name)
-		}
-		seen[name] = true
-		if err := walkValue(d, depth); err != nil {
-			return err
-		}
-	}
-	return closing(d)
-}
-
-func walkValue(d *json.Decoder, depth int) error {
-	t, err := d.Token()
-	if err != nil {
-		return malformed("the body is not JSON: %v", err)
-	}
-	switch t {
-	case json.Delim('{'):
-		return walkObject(d, depth+1)
-	case json.Delim('['):
-		if depth+1 > maxDepth {
+		case d.StackDepth() > maxDepth:
 			return malformed("the body is nested more than %d levels deep", maxDepth)
 		}
-		for d.More() {
-			if err := walkValue(d, depth+1); err != nil {
-				return err
-			}
-		}
-		return closing(d)
 	}
-	return nil
-}
-
-func closing(d *json.Decoder) error {
-	if _, err := d.Token(); err != nil {
-		return malformed("the body is not JSON: %v", err)
+	if _, err := d.ReadToken(); !errors.Is(err, io.EOF) {
+		return malformed("the body must be one JSON object, with no trailing data")
 	}
 	return nil
 }
