@@ -84,8 +84,8 @@ func rootWithNode() *cobra.Command {
 // A value means the same on the command line, in a variable and in both kinds of file.
 func TestValuesAsTyped(t *testing.T) {
 	for _, c := range [][3]string{
-		{"etcd", "http://a:1, http://b:2 ,", "http://a:1,http://b:2"}, {"lease-ttl", "2 S", "2s"}, {"lease-ttl", "500MS", "500ms"},
-		{"snapshot-age", "1.5d 30 min", "36h30m"}, {"maxmemory", "1 GiB", "1073741824"}, {"maxmemory-policy", "AllKeys-LRU", "allkeys-lru"},
+		{"etcd", "http://a:1, http://b:2 ,", "http://a:1,http://b:2"}, {"snapshot-age", "7d", "168h"}, {"snapshot-age", "1w", "168h"},
+		{"snapshot-age", "1.5d 30m", "36h30m"}, {"maxmemory", "1 GiB", "1073741824"}, {"maxmemory-policy", "AllKeys-LRU", "allkeys-lru"},
 		{"encryption-key", ",", ","}, {"store-path-style", "Yes", "true"}, {"requirepass", "Yes, 2 S ", "Yes, 2 S "},
 	} {
 		flag, typed := c[0], c[1]
@@ -101,7 +101,7 @@ func TestValuesAsTyped(t *testing.T) {
 		same(nodeFrom(t, nil, nil, flag+": '"+typed+"'"))
 		same(nodeFrom(t, nil, nil, flag+" '"+typed+"'"))
 	}
-	const untouched = " --requirepass --lease-ttl=2S -- --lease-ttl=2S"
+	const untouched = " --requirepass --snapshot-age=7d -- --snapshot-age=7d"
 	if got := strings.Join(flags.NormalizeArgs(rootWithNode(), strings.Fields("node --etcd a, b"+untouched)), " "); got != "node --etcd a,b"+untouched {
 		t.Error(got)
 	}

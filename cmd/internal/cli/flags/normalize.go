@@ -15,15 +15,12 @@ import (
 
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/usage"
 	"github.com/redoubtdb/redoubt/internal/base/bytesize"
+	"github.com/redoubtdb/redoubt/internal/base/moment"
 	"github.com/redoubtdb/redoubt/internal/base/suggest"
 	"github.com/redoubtdb/redoubt/internal/config"
 )
 
-var (
-	comma = regexp.MustCompile(`\s*,\s*`)
-	// A capital M alone may mean months, and is not guessed at.
-	timePart = regexp.MustCompile(`([\d.]+) ?((?i:ms|min|sec|[dhs])|m) ?`)
-)
+var comma = regexp.MustCompile(`\s*,\s*`)
 
 func isList(f *pflag.Flag) bool { return f.Value.Type() == "stringSlice" }
 
@@ -35,7 +32,7 @@ func normalizeValue(f *pflag.Flag, text string) string {
 	case isList(f) && !strings.Contains(text, `"`) && strings.Trim(text, ", \t\r\n") != "": // an empty list may mean all, or no key
 		return strings.TrimRight(comma.ReplaceAllString(strings.TrimSpace(text), ","), ",")
 	case f.Value.Type() == "duration":
-		return normalizeDuration(text)
+		return inGoNotation(text)
 	case isTextOf(f, config.TypeWord):
 		return strings.ToLower(text)
 	case isTextOf(f, config.TypeSize) && strings.ContainsAny(text, "iItT "): // beyond Redis's units
@@ -46,25 +43,22 @@ func normalizeValue(f *pflag.Flag, text string) string {
 	return text
 }
 
-// normalizeDuration understands "2 S", "1h 30min" and "7d".
-func normalizeDuration(text string) string {
-	if _, err := time.ParseDuration(text); err == nil || timePart.ReplaceAllString(text, "") != "" {
+// zeroUnits shortens what time.Duration prints: 168h0m0s becomes 168h.
+var zeroUnits = strings.NewReplacer("h0m0s", "h", "m0s", "m")
+
+// inGoNotation rewrites a duration such as 7d for time.ParseDuration, which pflag uses. Any other text is unchanged.
+func inGoNotation(text string) string {
+	if _, err := time.ParseDuration(text); err == nil {
 		return text
 	}
-	var out strings.Builder
-	for _, part := range timePart.FindAllStringSubmatch(text, -1) {
-		number, unit := part[1], strings.ToLower(part[2])
-		if days, err := strconv.ParseFloat(number, 64); err == nil && unit == "d" {
-			number, unit = strconv.FormatFloat(24*days, 'f', -1, 64), "h"
-		} else if unit != "ms" {
-			unit = unit[:1]
-		}
-		out.WriteString(number + unit)
+	d, err := moment.ParseDuration(text)
+	if err != nil {
+		return text // the flag reports it
 	}
-	return out.String()
+	return zeroUnits.Replace(d.String())
 }
 
-// NormalizeArgs returns args with flag values such as "2 S", "7d" and "a, b" in the form that their flags parse.
+// NormalizeArgs returns args with flag values such as "7d" and "a, b" in the form that their flags parse.
 func NormalizeArgs(root *cobra.Command, args []string) []string {
 	cmd, _, err := root.Find(args)
 	if err != nil {

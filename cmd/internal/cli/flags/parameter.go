@@ -21,13 +21,13 @@ func Canonical(set *pflag.FlagSet, name, text string) (string, error) {
 	return f.Value.String(), nil
 }
 
-// ParameterValue converts what a flag would accept, such as 1GiB, "2 s" or true, to the notation of a cluster's
+// ParameterValue converts what a flag would accept, such as 1GiB, 7d or true, to the notation of a cluster's
 // parameters. Any other text is unchanged.
 func ParameterValue(name, text string) string {
 	switch s := config.Lookup(name); {
 	case s == nil:
 	case s.Kind.Type == config.TypeDuration:
-		return normalizeDuration(text)
+		return inGoNotation(text)
 	case s.Kind.Validate(text) == nil:
 	case s.Kind.Type == config.TypeSize:
 		if n, err := bytesize.Parse(text); err == nil {
