@@ -264,7 +264,7 @@ func TestSnapshots(t *testing.T) {
 		{[]string{"snapshot", "rm", "other"}, exit.NotFound, "not found"},
 		{[]string{"snapshot", "create", "--name", "first"}, exit.Failed, "name is taken"},
 		{[]string{"snapshot", "create", "--name", "a/b"}, exit.Usage, "bad name"},
-		{[]string{"snapshot", "create", "--name", "x", "--up-to", "999"}, exit.Failed, "beyond the end"},
+		{[]string{"snapshot", "create", "--name", "x", "--at-seq", "999"}, exit.Failed, "beyond the end"},
 		{[]string{"snapshot", "gc", "--keep-snapshots", "0"}, exit.Usage, "at least 1"},
 		{[]string{"snapshot", "gc", "--log-only", "--delete-named"}, exit.Usage, "cannot be combined"},
 	} {

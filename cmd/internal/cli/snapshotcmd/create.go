@@ -68,8 +68,6 @@ nodes can start.
 	cmd.Args = c.readName
 	cmd.Flags().StringVar(&o.Name, "name", "", "former spelling of NAME, which on a server bypasses the control plane")
 	cmd.Flags().Lookup("name").Hidden = true
-	cmd.Flags().Uint64Var(&o.UpTo, "up-to", 0, "alias for --at-seq")
-	cmd.Flags().Lookup("up-to").Hidden = true
 	flags.AddAt(cmd, &o.At, &o.UpTo)
 	cmd.Flags().StringVar(&o.TempDir, "temp-dir", "", "directory that holds the RDB file until it is uploaded (default: the system's temporary directory)")
 	cmd.Flags().StringVar(&o.Resource, "resource", "", "ID of the control plane's resource, for the manifest")
@@ -78,7 +76,7 @@ nodes can start.
 	from.AddFlags(cmd)
 	c.tags, c.asJSON = addTagsFlag(cmd), output.AddJSONFlag(cmd)
 	t := target.AddVerbFlags(cmd, target.Verb{
-		DirectFlags: []string{"at", "at-seq", "up-to", "from-node", "shard", "temp-dir", "resource", "encryption-key", "encrypt-snapshots"},
+		DirectFlags: []string{"at", "at-seq", "from-node", "shard", "temp-dir", "resource", "encryption-key", "encrypt-snapshots"},
 		APIFlags:    []string{"tags"},
 		Need: func(args []string) target.Need {
 			if len(args) == 0 {
@@ -153,10 +151,7 @@ func (c *creation) source(ctx context.Context, s *target.Session) (on *target.Se
 func (c *creation) runDirect(cmd *cobra.Command, s *target.Session) error {
 	o, from := c.options, &c.from
 	if from.Node != "" && (o.UpTo != 0 || !o.At.IsZero()) {
-		return usage.Errorf(cmd, "--from-node saves the node's current data, not an earlier state: remove --up-to, --at and --at-seq")
-	}
-	if o.UpTo != 0 && !o.At.IsZero() {
-		return usage.Errorf(cmd, "use only one of --at and --up-to")
+		return usage.Errorf(cmd, "--from-node saves the node's current data, not an earlier state: remove --at and --at-seq")
 	}
 	s, source, whole, err := c.source(cmd.Context(), s)
 	if err != nil {
