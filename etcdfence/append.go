@@ -28,14 +28,6 @@ func StoredBytes(payload int) int64 {
 	return refRoom
 }
 
-// EntryBytes is StoredBytes of an entry that is made.
-func EntryBytes(e *wal.Entry) int64 {
-	if !mayFit(e, DefaultMaxInline) {
-		return refRoom
-	}
-	return StoredBytes(len(e.Payload))
-}
-
 // mayFit tells whether an entry could be encoded in so many bytes. What is encrypted was compressed before.
 func mayFit(e *wal.Entry, size int) bool {
 	return len(e.Payload) <= size || !e.Encrypted && len(e.Payload) <= wal.MostCompressed*size

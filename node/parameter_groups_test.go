@@ -2,11 +2,13 @@ package node
 
 import (
 	"math"
+	"slices"
 	"testing"
 	"time"
 
 	"github.com/redoubtdb/redoubt/control/spec"
 	"github.com/redoubtdb/redoubt/etcdfence"
+	"github.com/redoubtdb/redoubt/internal/config"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 )
 
@@ -16,7 +18,7 @@ func TestParameterGroupsKnowSettings(t *testing.T) {
 	known := map[string]parameter{}
 	for _, p := range parameters {
 		known[p.name] = p
-		_, offered := spec.LookupParameter(p.name)
+		offered := slices.Contains(spec.ParameterNames(), p.name)
 		err := spec.CheckParameter(p.name, "")
 		if !offered && err != nil && err.Error() == "there is no such parameter" {
 			t.Errorf("control/spec does not know the setting %s: declare it with Group or NotInGroups", p.name)
@@ -31,14 +33,14 @@ func TestParameterGroupsKnowSettings(t *testing.T) {
 		"debug", "Verbose", "notice", "info",
 	}
 	for _, name := range spec.ParameterNames() {
-		offered, _ := spec.LookupParameter(name)
+		atRuntime := config.Lookup(name).In(config.Runtime)
 		p, ok := known[name]
 		if !ok {
 			t.Errorf("groups may have %s, which no node has", name)
 			continue
 		}
-		if offered.Runtime != (p.set != nil) {
-			t.Errorf("%s: changeable at runtime is %v, the node's is %v", name, offered.Runtime, p.set != nil)
+		if atRuntime != (p.set != nil) {
+			t.Errorf("%s: changeable at runtime is %v, the node's is %v", name, atRuntime, p.set != nil)
 		}
 		if p.set == nil {
 			continue

@@ -50,11 +50,6 @@ func isNamedDamage(err error) bool {
 // MissingOrDamaged reports a FaultDamaged that is an ErrNotFound or a *DamagedError.
 func MissingOrDamaged(err error) bool { return Classify(err) == FaultDamaged && isNamedDamage(err) }
 
-// Unreadable is the former name of MissingOrDamaged. It does not report ErrUnreadable.
-//
-// Deprecated: Use MissingOrDamaged or Classify.
-func Unreadable(err error) bool { return MissingOrDamaged(err) }
-
 // UnreadableError names an object that the store does not deliver. It is an ErrUnreadable.
 type UnreadableError struct {
 	Key    string // relative to the cluster's prefix

@@ -1,9 +1,6 @@
 package s3segments
 
-import (
-	"context"
-	"time"
-)
+import "time"
 
 // patience is how long a segment may take before writers who find no room stop waiting for it. It is below the time after which
 // Redis clients commonly give up: a refusal tells them more than a timeout.
@@ -54,23 +51,6 @@ func (a allowance) afterCommit(stored int64, paced bool) allowance {
 		return max(a, 0)
 	}
 	return a
-}
-
-// WaitSegment blocks while the Sealer is Advancing, until one more segment has left the head. Its only
-// error is ctx's cause.
-func (s *Sealer) WaitSegment(ctx context.Context) error {
-	s.mu.Lock()
-	left, changed := s.patienceLeft(), s.changed
-	s.mu.Unlock()
-	timer := time.NewTimer(left)
-	defer timer.Stop()
-	select {
-	case <-changed:
-	case <-timer.C:
-	case <-ctx.Done():
-		return context.Cause(ctx)
-	}
-	return nil
 }
 
 // patienceLeft is for how long the Sealer is Advancing if nothing changes. The caller has the lock.

@@ -2,7 +2,6 @@ package s3segments
 
 import (
 	"context"
-	"errors"
 	"sync"
 	"testing"
 	"time"
@@ -30,14 +29,6 @@ func TestAdvancing(t *testing.T) {
 		if got := s.Advancing(); got != c.want {
 			t.Errorf("%s: advancing is %v", name, got)
 		}
-		ctx, cancel := context.WithCancel(t.Context())
-		if c.want {
-			cancel()
-		}
-		if err := s.WaitSegment(ctx); errors.Is(err, context.Canceled) != c.want {
-			t.Errorf("%s: waiting: %v", name, err)
-		}
-		cancel()
 	}
 }
 

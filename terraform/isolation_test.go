@@ -2,6 +2,7 @@ package terraform_test
 
 import (
 	"context"
+	"crypto/tls"
 	"crypto/x509"
 	"errors"
 	"fmt"
@@ -15,7 +16,6 @@ import (
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
-	"github.com/redoubtdb/redoubt/internal/crypto/pki"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 )
 
@@ -83,11 +83,11 @@ func certify(t *testing.T, host, control machine) *x509.Certificate {
 			if err != nil {
 				t.Fatalf("%v\nThe control plane says: %s", err, said)
 			}
-			issued, err := pki.ParseIssued([]byte(readFile(t, host.tls, "current/cert.pem")), []byte(readFile(t, host.tls, "current/key.pem")))
+			issued, err := tls.X509KeyPair([]byte(readFile(t, host.tls, "current/cert.pem")), []byte(readFile(t, host.tls, "current/key.pem")))
 			if err != nil {
 				t.Fatal(err)
 			}
-			return issued.Certificate
+			return issued.Leaf
 		default:
 		}
 	}

@@ -51,12 +51,16 @@ func TestHealthConditions(t *testing.T) {
 		Clusters:   []wire.ClusterHealth{{Name: "shop", State: wire.SeverityOK, Status: "available"}},
 		Conditions: []wire.Condition{{Code: "MachineDown", Severity: wire.SeverityWarning, Machine: "a"}, {Code: "BackupOld", Cluster: "bank"}},
 	}
-	must(health.Publish(t.Context(), admin.a.Etcd, published))
+	publish := func() {
+		_, err := health.Replace(t.Context(), admin.a.Etcd, published)
+		must(err)
+	}
+	publish()
 	await(admin, "warning 1 [{shop ok available}] MachineDown BackupOld")
 	await(shop, "ok 0 [{shop ok available}]")
 
 	published.Checked = time.Now().Add(-2 * health.MaxAge)
-	must(health.Publish(t.Context(), admin.a.Etcd, published))
+	publish()
 	await(admin, "critical 0 "+clusters+" NoPrimary ReportMissing")
 }
 

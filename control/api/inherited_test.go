@@ -44,8 +44,8 @@ func TestOnlyAnExplicitRequestDropsInheritedSettings(t *testing.T) {
 	says(201, "", `POST parameter-groups {"name":"tuned"}`)
 	says(201, "", "POST clusters {"+cluster+"}")
 	c := &spec.Cluster{ACLName: "apps", ParameterGroupName: "tuned"}
-	local := reconcile.SettingsOf(c, here, map[string]string{"timeout": "5"})
-	for key, value := range reconcile.SettingsOf(c, []spec.User{user("app", "on +get"), user("carol", "on"), user("default", "on")},
+	local := reconcile.SettingsWithIssuers(c, here, nil, map[string]string{"timeout": "5"})
+	for key, value := range reconcile.SettingsWithIssuers(c, []spec.User{user("app", "on +get"), user("carol", "on"), user("default", "on")}, nil,
 		map[string]string{"maxclients": "99", "head-limit": "8mb", "segment-size": "1mb"}) {
 		must(a.Etcd.Put(t.Context(), "/redoubt/shop/"+key, value))
 	}

@@ -13,12 +13,7 @@ import (
 // Settings are a cluster's users and parameters, by their keys in etcd.
 type Settings map[string]string
 
-// SettingsOf returns what a cluster's resources ask for. The parameters are those of its group.
-func SettingsOf(c *spec.Cluster, users []spec.User, parameters map[string]string) Settings {
-	return SettingsWithIssuers(c, users, nil, parameters)
-}
-
-// SettingsWithIssuers is SettingsOf for users that may log in with tokens.
+// SettingsWithIssuers returns what a cluster's resources ask for. The parameters are those of its group.
 func SettingsWithIssuers(c *spec.Cluster, users []spec.User, issuers map[string]spec.Issuer, parameters map[string]string) Settings {
 	all := project(Access{Users: users, Issuers: issuers, DefaultUser: c.DefaultUserName()}, spec.Overlay(parameters, c.Parameters))
 	all[settingACL], all[settingGroup] = c.ACLName, c.ParameterGroupName

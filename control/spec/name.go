@@ -43,9 +43,6 @@ func AutomaticSnapshotName(cluster string, at time.Time) string {
 	return automaticPrefix + cluster + "-" + at.UTC().Format("2006-01-02-15-04-05")
 }
 
-// IsAutomaticSnapshot tells a snapshot that was made by schedule.
-func IsAutomaticSnapshot(name string) bool { return strings.HasPrefix(name, automaticPrefix) }
-
 // Bounds of tags and descriptions, as in MemoryDB.
 const (
 	maxTags        = 50

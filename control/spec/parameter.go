@@ -9,28 +9,12 @@ import (
 	"github.com/redoubtdb/redoubt/internal/config"
 )
 
-// Parameter is a setting that a parameter group may have, by its redis.conf name.
-type Parameter struct {
-	Name string
-	// Runtime says that a running node applies a new value. Otherwise nodes are restarted for it.
-	Runtime bool
-}
-
 // groupSetting returns the setting that parameter groups have under exactly this name, or nil.
 func groupSetting(name string) *config.Setting {
 	if s := config.Lookup(name); s != nil && s.Name == name && s.In(config.Group) {
 		return s
 	}
 	return nil
-}
-
-// LookupParameter finds a parameter. It returns false if groups have none of that name.
-func LookupParameter(name string) (Parameter, bool) {
-	s := groupSetting(name)
-	if s == nil {
-		return Parameter{}, false
-	}
-	return Parameter{Name: name, Runtime: s.In(config.Runtime)}, true
 }
 
 // ParameterNames returns the sorted names of all parameters that a group may have.

@@ -140,7 +140,7 @@ func TestNames(t *testing.T) {
 		}
 	}
 	auto := AutomaticSnapshotName(strings.Repeat("a", 40), time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC))
-	if CheckSnapshotName(auto) != nil || CheckName(auto) == nil || !IsAutomaticSnapshot(auto) {
+	if CheckSnapshotName(auto) != nil || CheckName(auto) == nil || !IsAutomaticSnapshotOf(strings.Repeat("a", 40), auto) {
 		t.Errorf("%q is not what only an automatic snapshot is called", auto)
 	}
 	for _, bad := range []string{"automatic.", "automatic.main", "automatic.-2026-01-02-03-04-05", "automatic./x-2026-01-02-03-04-05", "x.y"} {
@@ -272,7 +272,7 @@ func TestWindowsOverlap(t *testing.T) {
 		sunday := time.Date(2026, 11, 29, 0, 0, 0, 0, time.UTC)
 		var both bool
 		for at := time.Duration(0); at < week; at += 15 * time.Minute {
-			both = both || w.Contains(sunday.Add(at)) && d.Contains(sunday.Add(at))
+			both = both || w.contains(sunday.Add(at)) && d.contains(sunday.Add(at))
 		}
 		if got := w.Overlaps(d); got != both {
 			t.Fatalf("%+v and %+v: Overlaps says %v", w, d, got)
@@ -316,4 +316,15 @@ func TestDefaultWindowsKeepClear(t *testing.T) {
 			}
 		}
 	}
+}
+
+// contains reports whether a time is in the window.
+func (w DailyWindow) contains(t time.Time) bool {
+	return (sinceMidnight(t)-w.Start+day)%day < w.Length
+}
+
+// contains reports whether a time is in the window.
+func (w WeeklyWindow) contains(t time.Time) bool {
+	at := time.Duration(t.UTC().Weekday())*day + sinceMidnight(t)
+	return (at-w.Start+week)%week < w.Length
 }

@@ -49,17 +49,6 @@ func ParseWeeklyWindow(text string) (WeeklyWindow, error) {
 	return w, nil
 }
 
-// Contains reports whether a time is in the window.
-func (w DailyWindow) Contains(t time.Time) bool {
-	return (sinceMidnight(t)-w.Start+day)%day < w.Length
-}
-
-// Contains reports whether a time is in the window.
-func (w WeeklyWindow) Contains(t time.Time) bool {
-	at := time.Duration(t.UTC().Weekday())*day + sinceMidnight(t)
-	return (at-w.Start+week)%week < w.Length
-}
-
 // Overlaps reports whether there is a moment in the week that is in both.
 func (w WeeklyWindow) Overlaps(d DailyWindow) bool {
 	start := w.Start % day

@@ -40,13 +40,7 @@ type stored struct {
 	Pending *[]wire.Condition `json:"pending"`
 }
 
-// Publish stores a server's result.
-func Publish(ctx context.Context, etcd clientv3.KV, h wire.Health) error {
-	_, err := Replace(ctx, etcd, h)
-	return err
-}
-
-// Replace is Publish, and returns the result that was stored before, or the zero value.
+// Replace stores a server's result, and returns the one that was stored before, or the zero value.
 func Replace(ctx context.Context, etcd clientv3.KV, h wire.Health) (before wire.Health, _ error) {
 	b, err := json.Marshal(stored{&h, &h.Pending})
 	if err != nil {

@@ -105,9 +105,6 @@ func NewTallier(state *Keyspace, tally Tally) *Tallier {
 	return t
 }
 
-// Add adds a key of a database. It keeps no reference to it.
-func (t *Tallier) Add(db int, ref Ref) { t.AddPiece(db, Piece{Ref: ref}) }
-
 func (t *Tallier) finish() {
 	t.c.work = 0
 	t.c.Step(math.MaxInt)

@@ -30,7 +30,7 @@ func sumsByTallier(ks *Keyspace) keySums {
 	sums := keySums{}
 	t := NewTallier(ks, sums.of)
 	for _, db := range ks.dbs {
-		db.Each(func(_ []byte, ref Ref) bool { t.Add(db.id, ref); return true })
+		db.Each(func(_ []byte, ref Ref) bool { t.AddPiece(db.id, Piece{Ref: ref}); return true })
 	}
 	return sums
 }

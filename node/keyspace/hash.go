@@ -92,12 +92,6 @@ func (h *Hash) Exists(field []byte) bool {
 	return ok
 }
 
-// StrLen is the length of the value of field, zero when there is none.
-func (h *Hash) StrLen(field []byte) int {
-	v, _ := h.Get(field)
-	return len(v)
-}
-
 // Set gives field a value, without an expiry, and reports whether the field is new.
 func (h *Hash) Set(field, value []byte) (added bool) { return h.SetWithExpiry(field, value, NoExpire) }
 

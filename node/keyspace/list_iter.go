@@ -146,18 +146,8 @@ func (l *List) searchForward(entry sought, most int, fn func(i int) bool) {
 	}
 }
 
-// EachNode calls fn with the entries (see package listpack) and number of elements of
-// every run, until it returns false.
-func (l *List) EachNode(fn func(entries []byte, n int) bool) {
-	l.EachRun(func(b []byte, n int, plain bool) bool {
-		if plain {
-			b = listpack.Append(nil, b)
-		}
-		return fn(b, n)
-	})
-}
-
-// EachRun is EachNode that copies nothing: a large element is a run by itself, and comes plain, as it is.
+// EachRun calls fn with the entries (see package listpack) and number of elements of every run, until it returns false.
+// It copies nothing: a large element is a run by itself, and comes plain, as it is.
 func (l *List) EachRun(fn func(b []byte, n int, plain bool) bool) {
 	for i := range l.nodes() {
 		nd := l.visit(i)

@@ -128,7 +128,7 @@ func checkHash(t failer, h *Hash, want map[string]string) {
 		t.Fatalf("hash of %d fields, want %d", h.Len(), len(want))
 	}
 	for f, v := range want {
-		if got, ok := h.Get([]byte(f)); !ok || string(got) != v || h.StrLen([]byte(f)) != len(v) || !h.Exists([]byte(f)) {
+		if got, ok := h.Get([]byte(f)); !ok || string(got) != v || !h.Exists([]byte(f)) {
 			t.Fatalf("field %q is %q, want %q", f, got, v)
 		}
 	}

@@ -29,7 +29,7 @@ func (p Piece) Len() int {
 // Last reports whether the piece completes its value.
 func (p Piece) Last() bool { return p.Total == 0 || p.Offset+p.Len() == p.Total }
 
-// AddPiece is Add for a value that comes in pieces.
+// AddPiece adds a key of a database, or one piece of its value. It keeps no reference to it.
 func (g *Digester) AddPiece(db int, p Piece) {
 	if g.d == nil {
 		g.d = newDigester()

@@ -35,6 +35,3 @@ func (w *Writer) Detach() (b []byte) {
 	b, w.B, w.outgrown = w.B, w.outgrown, nil
 	return b
 }
-
-// Recycle offers a Writer's former buffer to other Writers. Nothing may read or write any part of it afterwards.
-func Recycle(b []byte) { iobuf.Put(b) }

@@ -30,7 +30,7 @@ type Writer struct {
 	Limit int // bytes of B; 0: none
 	Over  bool
 
-	// Later leaves large strings of Part, Element and Defer to Fill, and takes long buffers from a pool; see Recycle.
+	// Later leaves large strings of Part, Element and Defer to Fill, and takes long buffers from the pool of package iobuf.
 	Later bool
 	rest  []rest
 	left  int // bytes of rest, at least

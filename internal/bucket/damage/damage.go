@@ -147,15 +147,6 @@ func (l Listing) Snapshots(ctx context.Context, store *s3segments.Store) (all []
 	return all, nil
 }
 
-// Read returns a shard's findings.
-func Read(ctx context.Context, store *s3segments.Store, shard int) ([]Finding, error) {
-	l, err := List(ctx, store, Prefix)
-	if err != nil {
-		return nil, err
-	}
-	return l.Findings(ctx, store, shard)
-}
-
 // Replace stores a shard's findings. Error: s3segments.ErrExists if another scrub has stored its own since the listing.
 func (l Listing) Replace(ctx context.Context, store *s3segments.Store, shard int, found []Finding) error {
 	b, err := json.MarshalIndent(found, "", "  ")

@@ -1,7 +1,6 @@
 package pki
 
 import (
-	"bytes"
 	"crypto"
 	"crypto/ecdsa"
 	"crypto/elliptic"
@@ -170,22 +169,6 @@ func (a *Authority) Issue(r Request, now time.Time) (*Issued, error) {
 		return nil, err
 	}
 	return &Issued{Certificate: cert, CertPEM: append(certPEM(cert), a.chain...), KeyPEM: k}, nil
-}
-
-// ParseIssued reads a certificate with its key.
-func ParseIssued(certPEM, keyPEM []byte) (*Issued, error) {
-	certs, err := ParseCertificates(certPEM)
-	if err != nil {
-		return nil, err
-	}
-	key, err := parseKey(keyPEM)
-	if err != nil {
-		return nil, err
-	}
-	if !key.PublicKey.Equal(certs[0].PublicKey) {
-		return nil, fmt.Errorf("%w: %s", ErrMismatch, certs[0].Subject)
-	}
-	return &Issued{Certificate: certs[0], CertPEM: bytes.Clone(certPEM), KeyPEM: bytes.Clone(keyPEM)}, nil
 }
 
 func sign(template, parent *x509.Certificate, pub *ecdsa.PublicKey, key crypto.Signer) (*x509.Certificate, error) {

@@ -1,8 +1,8 @@
 package pki
 
 import (
-	"bytes"
 	"crypto/ecdsa"
+	"crypto/tls"
 	"crypto/x509"
 	"errors"
 	"net"
@@ -134,24 +134,22 @@ func TestPEMRoundTrip(t *testing.T) {
 	if err := verify(i.Certificate, []*x509.Certificate{a.cert}, "localhost", x509.ExtKeyUsageServerAuth, now); err != nil {
 		t.Errorf("issued by the one read back: %v", err)
 	}
-	back, err := ParseIssued(i.CertPEM, i.KeyPEM)
-	if err != nil || !back.Certificate.Equal(i.Certificate) {
+	back, err := tls.X509KeyPair(i.CertPEM, i.KeyPEM)
+	if err != nil || !back.Leaf.Equal(i.Certificate) {
 		t.Errorf("certificate read back: %v", err)
 	}
 
-	j := issue(t, a, both, now)
 	for name, c := range map[string]struct {
 		err  error
 		want error
 	}{
-		"key of another":             {second(ParseIssued(i.CertPEM, j.KeyPEM)), ErrMismatch},
 		"authority, key of another":  {second(ParseAuthority(a.CertPEM(), i.KeyPEM)), ErrMismatch},
 		"no authority":               {second(ParseAuthority(i.CertPEM, i.KeyPEM)), ErrNotAuthority},
 		"two authorities":            {second(ParseAuthority(slices.Concat(a.CertPEM(), a.CertPEM()), key)), ErrBadPEM},
 		"empty":                      {second(ParseCertificates(nil)), ErrBadPEM},
 		"key among certificates":     {second(ParseCertificates(slices.Concat(i.CertPEM, i.KeyPEM))), ErrBadPEM},
-		"something after the key":    {second(ParseIssued(i.CertPEM, slices.Concat(i.KeyPEM, i.CertPEM))), ErrBadPEM},
-		"certificate in place of it": {second(ParseIssued(i.CertPEM, i.CertPEM)), ErrBadPEM},
+		"something after the key":    {second(ParseAuthority(a.CertPEM(), slices.Concat(key, i.CertPEM))), ErrBadPEM},
+		"certificate in place of it": {second(ParseAuthority(a.CertPEM(), a.CertPEM())), ErrBadPEM},
 	} {
 		if !errors.Is(c.err, c.want) {
 			t.Errorf("%s: %v, want %v", name, c.err, c.want)
@@ -246,9 +244,6 @@ func FuzzParse(f *testing.F) {
 			if err != nil || len(again) != len(certs) {
 				t.Fatalf("written and read again: %v", err)
 			}
-		}
-		if i, err := ParseIssued(cert, key); err == nil && !bytes.Equal(i.CertPEM, cert) {
-			t.Fatal("another certificate than was read")
 		}
 		if a, err := ParseAuthority(cert, key); err == nil {
 			if err := mustSign(a.Certificate()); err != nil {

@@ -365,8 +365,8 @@ func TestRequestCheck(t *testing.T) {
 	} {
 		wantError(t, r.Check(), ErrRequest)
 	}
-	const key = `a*[b]?\`
-	if s := newSelection(Request{Match: []string{Literal(key)}}); !s.hasName([]byte(key)) || s.hasName([]byte(`axbx\`)) {
-		t.Errorf("%s is not literal", Literal(key))
+	const key, escaped = `a*[b]?\`, `a\*\[b\]\?\\`
+	if s := newSelection(Request{Match: []string{escaped}}); !s.hasName([]byte(key)) || s.hasName([]byte(`axbx\`)) {
+		t.Errorf("%s is not literal", escaped)
 	}
 }

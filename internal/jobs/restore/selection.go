@@ -3,23 +3,10 @@ package restore
 import (
 	"bytes"
 	"slices"
-	"strings"
 
 	"github.com/redoubtdb/redoubt/internal/slot"
 	"github.com/redoubtdb/redoubt/node/command"
 )
-
-// Literal returns the pattern that matches exactly one key.
-func Literal(key string) string {
-	var b strings.Builder
-	for i := range len(key) {
-		if strings.IndexByte(`*?[]\`, key[i]) >= 0 {
-			b.WriteByte('\\')
-		}
-		b.WriteByte(key[i])
-	}
-	return b.String()
-}
 
 // selection is the keys that a request covers.
 type selection struct {

@@ -47,7 +47,9 @@ func TestScrubContinuesAfterAnUnreadableObject(t *testing.T) {
 		a.damage(segment)
 		for range 2 {
 			st := a.scrub()
-			found, err := damage.Read(t.Context(), a.Store, 0)
+			listed, err := damage.List(t.Context(), a.Store, damage.Prefix)
+			must(t, err)
+			found, err := listed.Findings(t.Context(), a.Store, 0)
 			if must(t, err); len(found) != 2 || !found[0].Unreadable || found[1].Unreadable || st.Critical() || st.NeedsSnapshot {
 				t.Fatalf("stored %+v of %+v", found, st)
 			}
