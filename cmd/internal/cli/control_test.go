@@ -14,6 +14,8 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/exit"
+	apiclient "github.com/redoubtdb/redoubt/control/client"
+	"github.com/redoubtdb/redoubt/control/spec"
 	"github.com/redoubtdb/redoubt/control/wire"
 	"github.com/redoubtdb/redoubt/internal/jobs/admin"
 	"github.com/redoubtdb/redoubt/internal/test/stores"
@@ -168,11 +170,11 @@ func controlsClusters(t *testing.T, etcd *clientv3.Client) {
 	if out := mustCLI(t, "cluster", "ls"); !strings.Contains(out, "main  requested") && !strings.Contains(out, "main  creating") {
 		t.Errorf("clusters:\n%s", out)
 	}
-	mustCLI(t, "cluster", "snapshot", "create", "first", "--cluster-name", "main")
-	if out := mustCLI(t, "cluster", "snapshot", "ls"); !strings.Contains(out, "first  main") {
+	requestSnapshot(t, "first", "main")
+	if out := mustCLI(t, "snapshot", "ls"); !strings.Contains(out, "first  main") {
 		t.Errorf("snapshots:\n%s", out)
 	}
-	mustCLI(t, "cluster", "failover", "main")
+	says(t, exit.Failed, "timed out", "failover --cluster main --timeout 100ms")
 	mustCLI(t, "cluster", "delete", "main", "--final-snapshot-name", "last")
 	// It has no nodes, so that it is soon gone.
 	if out, stderr, code := cli(t, "cluster", "show", "main"); !regexp.MustCompile(`(?m)^status +deleting$`).MatchString(out) && !gone(stderr, code) {
@@ -198,6 +200,23 @@ func controlsClusters(t *testing.T, etcd *clientv3.Client) {
 		}
 	}
 	t.Error("no operation is done")
+}
+
+// requestSnapshot does not wait, as the command would.
+func requestSnapshot(t *testing.T, name, cluster string) {
+	t.Helper()
+	ca, err := os.ReadFile(os.Getenv("REDOUBT_API_CA"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	api, err := apiclient.New(apiclient.Config{URL: os.Getenv("REDOUBT_API"), Token: wire.Secret(os.Getenv("REDOUBT_TOKEN")), CA: ca})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer api.Close()
+	if _, err := api.Snapshots.Create(t.Context(), spec.Snapshot{Name: name, ClusterName: cluster}); err != nil {
+		t.Fatal(err)
+	}
 }
 
 func controlsHosts(t *testing.T, etcd *clientv3.Client) {

@@ -118,7 +118,7 @@ func TestDevEncryptsClustersWithKMS(t *testing.T) {
 	// The final snapshot that the control plane takes unasked is encrypted, and restores the data with its parameters.
 	final := regexp.MustCompile(`shop-final-\w+`).FindString(l.cli("cluster", "delete", "shop", "--wait"))
 	l.cli(append(create, "copy", "--tls-enabled=false", "--encrypt-snapshots", "--snapshot-name", final, "--unset", "timeout")...)
-	l.cli("cluster", "snapshot", "create", "of-copy", "--cluster-name", "copy", "--wait")
+	l.cli("snapshot", "create", "of-copy", "--cluster", "copy")
 	if got, err := l.primary("copy").Get(t.Context(), "k").Result(); got != "hello world" {
 		t.Errorf("from the final snapshot: %q, %v", got, err)
 	}

@@ -68,7 +68,7 @@ func TestEndpointOutlivesNodes(t *testing.T) {
 	}
 	for _, change := range [][]string{
 		{"cluster", "update", "shop", "--node-memory", "96MiB", "--wait"},
-		{"cluster", "failover", "shop", "--wait"},
+		{"failover", "--cluster", "shop"},
 		{"cluster", "update", "shop", "--num-replicas-per-shard", "0", "--wait"},
 	} {
 		goOn()

@@ -146,7 +146,7 @@ func TestDevWithTerraform(t *testing.T) {
 	p.applies("0 added, 1 changed, 0 destroyed", " -var replicas=2")
 	r.more(50)
 	endpoint := p.run("terraform output endpoint")
-	l.cli("cluster", "failover", "laptop", "--wait")
+	l.cli("failover", "--cluster", "laptop")
 	r.more(50)
 	r.end()
 	p.plansNothing(" -var replicas=2")

@@ -113,7 +113,7 @@ func TestImportStatusShowsAnAbandonedImport(t *testing.T) {
 	l := startLaptop(t)
 	l.cli("cluster", "create", "shop", "--node-memory", "64MiB", "--acl-name", "open-access", "--tls-enabled=false", "--wait")
 	l.cli("import", "--cluster", "shop", "--background", "--from", "redis://"+testenv.StartRedis(t).Addr)
-	l.cli("cluster", "import", "cancel", "shop")
+	l.cli("import", "--cluster", "shop", "--cancel")
 	awaitStatus := func(want string) {
 		t.Helper()
 		testenv.Eventually(t, testenv.Patience, want, func(context.Context) error {

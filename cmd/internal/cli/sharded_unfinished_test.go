@@ -20,7 +20,7 @@ func TestUnfinishedImportOrRestoreCanEndInAShardedCluster(t *testing.T) {
 	t.Parallel()
 	for end, begin := range map[string][]any{
 		"restore --cancel": {"LIVERESTORE", "BEGIN", "r", 1, "plan"},
-		"import --abort":   {"IMPORT", "BEGIN", "REPLACE"},
+		"import --cancel":  {"IMPORT", "BEGIN", "REPLACE"},
 	} {
 		t.Run(end, func(t *testing.T) {
 			t.Parallel()

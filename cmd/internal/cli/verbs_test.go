@@ -20,7 +20,7 @@ func says(t *testing.T, code int, pattern, line string, more ...string) {
 
 func TestHelpHasNoFormerSpelling(t *testing.T) {
 	t.Parallel()
-	former := regexp.MustCompile(`redoubt (cluster (failover|snapshot|import|region)|\S+ rm)\b|--(accept-loss|abort|standby)[^-]|snapshot create.*--name`)
+	former := regexp.MustCompile(`redoubt \S+ rm\b|snapshot create.*--name`)
 	if found := former.FindAllString(renderReference(t, newRoot()), -1); found != nil {
 		t.Errorf("the help has %q", found)
 	}
@@ -46,9 +46,8 @@ func TestVerbsRefuseFlagsOfTheOtherRoute(t *testing.T) {
 		"import --background --switch" + from:      "only starts",
 		"import --status --cancel" + api:           "changes nothing",
 		"import --switch" + direct:                 "specify the source",
-		"import --end --abort" + direct:            "cannot be combined",
+		"import --end --cancel" + direct:           "cannot be combined",
 		"failover --token t" + direct:              "one or the other",
-		"recover --accept-loss" + direct:           "--accept-loss needs --all",
 		"recover --allow-data-loss" + direct:       "--allow-data-loss needs --all",
 	} {
 		says(t, exit.Usage, want, line)

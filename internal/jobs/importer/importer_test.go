@@ -503,7 +503,7 @@ func commandLine(t *testing.T, to *peer) {
 	if !strings.Contains(out, "wait without a reply") {
 		t.Errorf("without --pause, the source must hold writes until it is released:\n%s", out)
 	}
-	run(1, "no import is in progress", "--abort")
+	run(1, "no import is in progress", "--cancel")
 	to.want("GET k", "v")
 }
 

@@ -169,7 +169,7 @@ func interruptedOnSomeShards(t *testing.T, to *sharded) {
 	to.cli(1, "not complete", "--end")
 	fails(End(t.Context(), to.breaking(2, "END", func() {}), true))
 	to.wantImporting("001")
-	to.cli(0, "aborted", "--abort")
+	to.cli(0, "aborted", "--cancel")
 	if left := contents(to.primaries); len(left) > 0 {
 		t.Fatalf("left after the abort: %q", left)
 	}
@@ -177,7 +177,7 @@ func interruptedOnSomeShards(t *testing.T, to *sharded) {
 	// Once a shard is open, the copy is live: whatever comes next opens the rest.
 	for _, next := range []func(){
 		func() { to.cli(0, "has ended", "--end") },
-		func() { to.cli(1, "now all shards accept writes", "--abort") },
+		func() { to.cli(1, "now all shards accept writes", "--cancel") },
 		func() { to.cli(1, "now all shards accept writes", "--from", from.Address, "--switch") },
 	} {
 		ctx, kill := context.WithCancel(t.Context())

@@ -172,7 +172,7 @@ func importsByCommandLine(h *hosts, tf *terraform, source string) {
 	name := "other"
 	cli := func(code int, want string, args ...string) {
 		t.Helper()
-		args = append([]string{"cluster", "import"}, append(args, name, "--timeout", "2m")...)
+		args = append([]string{"import", "--cluster", name, "--timeout", "2m"}, args...)
 		out, got, err := testenv.Run(ctx, testenv.Command{Name: "cli", Path: testenv.Redoubt(t), Args: args, Env: tf.env})
 		if err != nil || got != code || !strings.Contains(out, want) {
 			t.Fatalf("%q: exit code %d, %v, want %q:\n%s", args, got, err, want, out)
@@ -186,17 +186,17 @@ func importsByCommandLine(h *hosts, tf *terraform, source string) {
 	}
 	from := "--from=redis://:" + sourcePassword + "@" + source
 	write(t, tf.api, name, "a")
-	cli(1, "the cluster has data", "start", from)
-	cli(0, "canceled", "cancel")
+	cli(1, "the cluster has data", "--background", from)
+	cli(0, `"canceled"`, "--cancel", "--json")
 	has(1)
 	must(t, db.Del(ctx, "a").Err())
-	cli(1, "password", "start", "--from=redis://:wrong@"+source)
-	cli(0, "following", "start", from, "--wait")
-	cli(0, "canceled", "cancel")
+	cli(1, "password", "--background", "--from=redis://:wrong@"+source)
+	cli(0, "following", from)
+	cli(0, `"canceled"`, "--cancel", "--json")
 	has(0)
 
 	// What a control plane leaves that dies between opening the cluster and storing that, with a cancel on top.
-	cli(0, "following", "start", from, "--wait")
+	cli(0, "following", from)
 	resources, err := store.Open(ctx, h.etcd.Client(t), store.Options{})
 	must(t, err)
 	_, err = resources.ChangeImport(ctx, nil, "other", func(i *store.Import) (*wire.Event, error) {
@@ -205,18 +205,18 @@ func importsByCommandLine(h *hosts, tf *terraform, source string) {
 	})
 	must(t, err)
 	must(t, db.Do(ctx, "IMPORT", "END", "FORCE").Err())
-	cli(1, "is switched", "cancel")
+	cli(1, "is switched", "--cancel")
 	has(1001)
 
 	name, db = "scanned", connectTo(t, tf.api, "scanned")
-	cli(0, "copied", "start", "--from=redis://barred:"+sourcePassword+"@"+source, "--wait")
-	cli(1, "stop the writers", "switch")
-	cli(0, "point your applications", "switch", "--writers-stopped")
+	cli(0, "copied", "--from=redis://barred:"+sourcePassword+"@"+source)
+	cli(1, "stop the writers", "--switch")
+	cli(0, "point your applications", "--switch", "--writers-stopped")
 	write(t, tf.api, name, "a")
 	has(1002)
 
 	name, db = "file", connectTo(t, tf.api, "file")
-	cli(1, "failed", "start", from)
-	cli(0, "canceled", "cancel")
+	cli(1, "failed", "--background", from)
+	cli(0, `"canceled"`, "--cancel", "--json")
 	has(1)
 }

@@ -32,7 +32,7 @@ import (
 const (
 	earlyPassword   = "the first password"
 	rotatedPassword = "the rotated password"
-	createMirrored  = "create main --node-memory 256MiB --num-replicas-per-shard 0 --acl-name apps --tls-enabled=false --mirror-store other --kms-key-arn "
+	mirroredFlags   = " --cluster main --node-memory 256MiB --num-replicas-per-shard 0 --acl-name apps --tls-enabled=false --mirror-store other --kms-key-arn "
 )
 
 // managedRegion is an installation with its own etcd, S3 server, agent and control plane.
@@ -74,16 +74,27 @@ func startManagedRegion(id string, own, other *hosts, key string) *managedRegion
 }
 
 // cluster runs `redoubt cluster`, and returns its output.
-func (r *managedRegion) cluster(wantCode int, args string) string {
+func (r *managedRegion) redoubt(wantCode int, args string) string {
 	r.t.Helper()
 	ctx, cancel := context.WithTimeout(r.t.Context(), 3*time.Minute)
 	defer cancel()
-	out, code, err := testenv.Run(ctx, testenv.Command{Name: "cluster", Path: testenv.Redoubt(r.t), Args: strings.Fields("cluster " + args),
+	out, code, err := testenv.Run(ctx, testenv.Command{Name: "redoubt", Path: testenv.Redoubt(r.t), Args: strings.Fields(args),
 		Env: []string{"REDOUBT_API=" + r.plane.URL, "REDOUBT_TOKEN=" + string(r.token), "REDOUBT_API_CA=" + r.plane.CAFile}})
 	if err != nil || code != wantCode {
-		r.t.Fatalf("redoubt cluster %s: exit code %d, %v\n%s", args, code, err, out)
+		r.t.Fatalf("redoubt %s: exit code %d, %v\n%s", args, code, err, out)
 	}
 	return out
+}
+
+// requestStandby is `redoubt standby create` with mirroredFlags, but does not wait.
+func (r *managedRegion) requestStandby(key string) {
+	r.t.Helper()
+	in := spec.NewCluster("main")
+	in.NodeMemory, in.NumReplicasPerShard, in.ACLName, in.TLSEnabled = 256<<20, 0, "apps", false
+	in.MirrorStore, in.KMSKeyARN = "other", key
+	in.Standby, in.Inherit = true, []string{spec.FieldClusterMode}
+	_, err := r.api.Clusters.Create(r.t.Context(), in)
+	must(r.t, err)
 }
 
 // answers waits until a command's reply, or its error, contains a text.
@@ -194,7 +205,7 @@ func TestControlPlanesSwitchOverAndPromote(t *testing.T) {
 	east, west := startManagedRegion("east", one, two, key), startManagedRegion("west", two, one, key)
 	_, err := east.api.ParameterGroups.Create(ctx, spec.ParameterGroup{Name: "tuned", Parameters: map[string]string{"timeout": "777"}})
 	must(t, err)
-	east.cluster(0, "create main --node-memory 256MiB --num-replicas-per-shard 0 --acl-name apps --parameter-group-name tuned "+
+	east.redoubt(0, "cluster create main --node-memory 256MiB --num-replicas-per-shard 0 --acl-name apps --parameter-group-name tuned "+
 		"--tls-enabled=false --mirror-store other --wait --kms-key-arn "+key)
 	east.answers("app", earlyPassword, "OK", "SET", "a", "first")
 	tf := startTerraform(two, west.plane, standbyConfig, "TF_VAR_key="+key)
@@ -205,7 +216,7 @@ func TestControlPlanesSwitchOverAndPromote(t *testing.T) {
 	must(t, err)
 	_, err = east.api.ACLs.Patch(ctx, "apps", 1, map[string]any{"user_names": []string{"app"}})
 	must(t, err)
-	east.cluster(0, "update main --cluster-mode enabled --num-shards 2 --wait")
+	east.redoubt(0, "cluster update main --cluster-mode enabled --num-shards 2 --wait")
 	inherited := []string{"num_shards", "parameters/timeout", "users/app", "users/former"}
 	west.settles(spec.RoleStandby, inherited...)
 	west.onBothShards("READONLY", "SET", "refused")
@@ -226,13 +237,13 @@ func TestControlPlanesSwitchOverAndPromote(t *testing.T) {
 	scheduled := mirrorScheduledSnapshots(east, west, key)
 	failsNow := savePlans(tf, "-destroy", "-replace=redoubt_cluster.main")
 	east.onBothShards("OK", "SET", "before the switchover")
-	west.cluster(0, "region switchover main --if-generation 1")
-	west.cluster(1, "region switchover main --if-generation 1")
+	west.redoubt(0, "switchover main --if-generation 1")
+	west.redoubt(1, "switchover main --if-generation 1")
 	failsNow()
 	west.hasScheduled(scheduled[1:])
 	west.settles(spec.RolePrimary, inherited...)
-	west.says(1, "update main --num-shards 1", "has num_shards 2 from the other region")
-	if out := west.cluster(0, "show main"); !strings.Contains(strings.Join(strings.Fields(out), " "), "num shards 2") {
+	west.says(1, "cluster update main --num-shards 1", "has num_shards 2 from the other region")
+	if out := west.redoubt(0, "cluster show main"); !strings.Contains(strings.Join(strings.Fields(out), " "), "num shards 2") {
 		t.Errorf("the inherited shards are not shown:\n%s", out)
 	}
 	if out := tf.run([]int{0}, "apply", "-auto-approve", "-no-color"); !strings.Contains(out, "It has 2, not 1") {
@@ -254,9 +265,9 @@ func TestControlPlanesSwitchOverAndPromote(t *testing.T) {
 	east.hasScheduled(scheduled)
 	deleteBoth(tf, east, west)
 
-	west.cluster(0, createMirrored+key+" --standby") // from the mirror alone
+	west.requestStandby(key) // from the mirror alone
 	west.reports("has no cluster")
-	west.cluster(0, "region promote main --allow-data-loss --yes")
+	west.redoubt(0, "promote main --allow-data-loss --yes")
 	west.settles(spec.RolePrimary, inherited...)
 	west.onBothShards("alone", "GET")
 	west.onBothShards("OK", "SET", "from the mirror", "XX")
@@ -314,10 +325,10 @@ func promoteWithout(standby, lost *managedRegion) {
 	lost.s3.Stop()
 	lost.onBothShards("OK", "SET", "lost")
 	lost.plane.Kill()
-	if out := standby.cluster(2, "region promote main"); !strings.Contains(out, "LAST ENTRY") {
+	if out := standby.redoubt(2, "promote main"); !strings.Contains(out, "LAST ENTRY") {
 		standby.t.Errorf("no preview:\n%s", out)
 	}
-	standby.cluster(0, "region promote main --allow-data-loss --yes")
+	standby.redoubt(0, "promote main --allow-data-loss --yes")
 	standby.settles(spec.RolePrimary)
 	standby.onBothShards("after the switchover", "GET")
 	standby.onBothShards("OK", "SET", "after the promotion")
@@ -329,7 +340,7 @@ func promoteWithout(standby, lost *managedRegion) {
 // deleteBoth requires that the mirror outlives both clusters.
 func deleteBoth(tf *terraform, primary, standby *managedRegion) {
 	t, mirrored := tf.t, standby.objects(".seg")
-	if out := standby.cluster(2, "update main --mirror-store none"); !strings.Contains(out, "cannot change in a standby") {
+	if out := standby.redoubt(2, "cluster update main --mirror-store none"); !strings.Contains(out, "cannot change in a standby") {
 		t.Errorf("removing a standby's store:\n%s", out)
 	}
 	// If the test has interrupted a deletion, its note would delay this one by 31 minutes, as package backup intends.
@@ -337,7 +348,7 @@ func deleteBoth(tf *terraform, primary, standby *managedRegion) {
 	must(t, err)
 	tf.run([]int{0}, "destroy", "-auto-approve", "-no-color")
 	primary.onBothShards("OK", "SET", "alone")
-	primary.cluster(0, "delete main --final-snapshot-name last --wait")
+	primary.redoubt(0, "cluster delete main --final-snapshot-name last --wait")
 	if len(standby.objects("last/manifest.json")) != 1 {
 		t.Errorf("the mirror lacks the final snapshot, and has %q", standby.objects("manifest.json"))
 	}
@@ -349,12 +360,12 @@ func deleteBoth(tf *terraform, primary, standby *managedRegion) {
 	}
 }
 
-// says requires a text in the output of `redoubt cluster`.
+// says requires a text in the output of a command.
 func (r *managedRegion) says(wantCode int, args, want string) {
 	r.t.Helper()
-	out := r.cluster(wantCode, args)
+	out := r.redoubt(wantCode, args)
 	if !strings.Contains(out, want) {
-		r.t.Errorf("redoubt cluster %s does not say %q:\n%s", args, want, out)
+		r.t.Errorf("redoubt %s does not say %q:\n%s", args, want, out)
 	}
 }
 
@@ -388,9 +399,9 @@ func cancelSwitchover(in, paused *managedRegion) {
 	defer paused.plane.Cont()
 	_, err := in.api.Clusters.Switchover(in.t.Context(), "main", wire.ChangeRegion{Generation: 1})
 	must(in.t, err)
-	in.says(1, "region cancel main --if-generation 2", "it is 1, not 2")
+	in.says(1, "switchover --cancel main --if-generation 2", "it is 1, not 2")
 	in.reports(`"settled":false`)
-	in.says(0, "region cancel main", "an operator cancelled it")
+	in.says(0, "switchover --cancel main", "an operator cancelled it")
 }
 
 func TestControlPlanesCancelDetachAndPairAgain(t *testing.T) {
@@ -399,50 +410,49 @@ func TestControlPlanesCancelDetachAndPairAgain(t *testing.T) {
 	key := keytest.File(t)
 	one, two := startHostsOfAPair(t, stores.StartEtcd(t, 1, stores.EtcdOptions{}))
 	east, west := startManagedRegion("east", one, two, key), startManagedRegion("west", two, one, key)
-	create := createMirrored + key
-	east.cluster(0, create+" --wait")
+	east.redoubt(0, "cluster create --wait"+mirroredFlags+key)
 	tf := startTerraform(two, west.plane, standbyConfig, "TF_VAR_key="+key)
 	tf.run([]int{0}, "apply", "-auto-approve", "-no-color")
 
-	east.says(1, "region cancel main", "no switchover is in progress")
+	east.says(1, "switchover --cancel main", "no switchover is in progress")
 	cancelSwitchover(east, west)
 	cancelSwitchover(west, east)
 	east.replicatesTo(west, "after the cancellations")
 
-	east.says(0, "region detach main", "detached")
+	east.says(0, "standby detach main", "detached")
 	west.reports(`"phase":"left"`)
 	tf.empty()
-	east.says(1, "region switchover main", "redoubt standby create")
-	west.says(2, "update main --mirror-store none", "promote or delete")
-	east.cluster(0, "update main --mirror-store none --wait")
+	east.says(1, "switchover main", "redoubt standby create")
+	west.says(2, "cluster update main --mirror-store none", "promote or delete")
+	east.redoubt(0, "cluster update main --mirror-store none --wait")
 	east.answers("app", earlyPassword, "OK", "SET", "b", "without a mirror")
-	east.cluster(0, "update main --mirror-store other --wait")
+	east.redoubt(0, "cluster update main --mirror-store other --wait")
 	tf.run([]int{0}, "apply", "-auto-approve", "-no-color", "-replace=redoubt_cluster.main")
 	west.answers("app", earlyPassword, "without a mirror", "GET", "b")
 	east.replicatesTo(west, "paired again")
 
 	// A standby outlives its source, and becomes the source of a new pair.
-	east.cluster(0, "delete main --wait")
-	west.says(0, "region detach main", "left")
-	west.says(0, "region promote main --allow-data-loss --yes", "primary")
-	west.says(0, "region detach main", "detached")
-	east.cluster(0, create+" --standby --wait")
+	east.redoubt(0, "cluster delete main --wait")
+	west.says(0, "standby detach main", "left")
+	west.says(0, "promote main --allow-data-loss --yes", "primary")
+	west.says(0, "standby detach main", "detached")
+	east.redoubt(0, "standby create"+mirroredFlags+key)
 	east.answers("app", earlyPassword, "paired again", "GET", "a")
 	west.replicatesTo(east, "in the other direction")
 	tf.empty()
 
 	// The mirror that outlives both clusters is no part of a new cluster with their name.
-	east.cluster(0, "delete main --wait")
+	east.redoubt(0, "cluster delete main --wait")
 	west.reports(`"phase":"detached"`)
 	tf.run([]int{0}, "apply", "-auto-approve", "-no-color", "-replace=redoubt_cluster.main", "-var", "standby=false")
-	east.cluster(0, create+" --standby")
+	east.requestStandby(key)
 	east.reports("another cluster")
 	west.reports("another cluster")
-	east.cluster(0, "delete main --wait")
+	east.redoubt(0, "cluster delete main --wait")
 	if len(east.objects(".seg")) == 0 {
 		t.Error("a refused standby has deleted the mirror")
 	}
-	east.cluster(0, create+" --standby")
+	east.requestStandby(key)
 	east.reports("move or delete its objects")
 	must(t, os.Rename(east.s3.ObjectPath("redoubt/main"), east.s3.ObjectPath("redoubt/former")))
 	east.reports(`{"status":"available","observed_version":2`) // with its source's ports

@@ -33,8 +33,8 @@ func TestTwoRegionExample(t *testing.T) {
 	key := keytest.File(t)
 	one, two := startHostsOfAPair(t, stores.StartEtcd(t, 1, stores.EtcdOptions{}))
 	east, west := startManagedRegion("east", one, two, key), startManagedRegion("west", two, one, key)
-	const first = "create first --node-memory 128MiB --num-replicas-per-shard 0 --acl-name apps --mirror-store other --wait"
-	east.cluster(0, first+" --tls-enabled=false")
+	const first = " --cluster first --node-memory 128MiB --num-replicas-per-shard 0 --acl-name apps --mirror-store other"
+	east.redoubt(0, "cluster create --wait --tls-enabled=false"+first)
 
 	dir := filepath.Join(testenv.Root(t), "terraform", "examples", "two-regions")
 	example, err := os.ReadFile(filepath.Join(dir, "main.tf"))
@@ -73,20 +73,20 @@ func TestTwoRegionExample(t *testing.T) {
 	apply(1, 1)
 
 	// The command line also inherits the TLS setting. That standby then has the ports that main asks for.
-	west.cluster(0, first+" --standby")
+	west.redoubt(0, "standby create"+first)
 	source, standby := clusterStatus(t, east.api, "first"), clusterStatus(t, west.api, "first")
 	if standby.PrimaryPort != source.PrimaryPort || standby.SentinelPort != source.SentinelPort || standby.CACertificate != "" {
 		t.Errorf("the standby is %+v, and its source %+v", standby, source)
 	}
-	west.says(2, fmt.Sprint("update main --endpoint-ports ", source.PrimaryPort), "taken by cluster first")
+	west.says(2, fmt.Sprint("cluster update main --endpoint-ports ", source.PrimaryPort), "taken by cluster first")
 
-	west.says(0, fmt.Sprint("update main --wait --endpoint-ports ", two.port+7), "--endpoint-ports "+port)
+	west.says(0, fmt.Sprint("cluster update main --wait --endpoint-ports ", two.port+7), "--endpoint-ports "+port)
 	east.reports("--endpoint-ports " + port)
-	east.says(1, "region switchover main", "--allow-client-changes")
-	west.cluster(0, "update main --wait --endpoint-ports "+port)
+	east.says(1, "switchover main", "--allow-client-changes")
+	west.redoubt(0, "cluster update main --wait --endpoint-ports "+port)
 	apply(2, 1)
 
-	west.cluster(0, "region switchover main")
+	west.redoubt(0, "switchover main")
 	west.reports(`"region":{"role":"` + spec.RolePrimary)
 	apply(3, 1)
 	apply(4, 2)

@@ -197,7 +197,7 @@ func TestTerraformEnablesClusterMode(t *testing.T) {
 
 	nodes := clusterStatus(t, s.tf.api, "shop").Shards[1].Nodes
 	replica := nodes[slices.IndexFunc(nodes, func(n spec.NodeStatus) bool { return n.Role == "replica" })]
-	mustContain(t, s.tf.redoubt("cluster", "failover", "shop", "--to", replica.Name, "--wait"), "Shard 1 of cluster shop has failed over")
+	mustContain(t, s.tf.redoubt("failover", "--cluster", "shop", "--to", replica.Name), "Shard 1 of cluster shop has failed over")
 	s.restoresNow(chain, "sharded", 2)
 	s.restoresNow(chain, "standalone", 1, "--cluster-mode", "disabled")
 

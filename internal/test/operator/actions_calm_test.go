@@ -10,6 +10,7 @@ import (
 	"time"
 
 	apiclient "github.com/redoubtdb/redoubt/control/client"
+	"github.com/redoubtdb/redoubt/control/spec"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 )
 
@@ -90,7 +91,13 @@ func overload(w *world) {
 		}
 	}
 	w.awaitWrites(50)
-	w.plainly(w.anyMachine(), "cluster snapshot create %s --cluster-name shop", w.newBackup())
+	backup := spec.Snapshot{Name: w.newBackup(), ClusterName: "shop"}
+	w.await(healthCheck, "a backup is requested", func(ctx context.Context) error { // the command would wait for its end
+		return w.east.withAPI(func(api *apiclient.Client) error {
+			_, err := api.Snapshots.Create(ctx, backup)
+			return err
+		})
+	})
 	time.Sleep(faultTime - time.Since(began))
 }
 

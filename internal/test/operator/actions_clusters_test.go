@@ -14,7 +14,8 @@ import (
 )
 
 func failOver(w *world) {
-	w.do(w.anyMachine(), "cluster failover shop --wait")
+	m := w.anyMachine()
+	w.do(m, "failover --cluster shop %s", m.viaAPI())
 	w.do(w.anyMachine(), "failover --cluster shop")
 	w.try(w.anyMachine(), "failover --cluster archive")          // it has no replica
 	w.do(w.anyMachine(), "repair --cluster shop --keep primary") // nothing differs
@@ -24,14 +25,14 @@ func failOver(w *world) {
 // manageBackups replaces the backups with a new one.
 func manageBackups(w *world) {
 	m, old, name := w.anyMachine(), w.availableBackups(), w.newBackup()
-	w.do(m, "cluster snapshot create %s --cluster-name shop --wait", name)
-	w.do(m, "cluster snapshot update %s --tags keep=yes --wait", name)
+	w.do(m, "snapshot create %s --cluster shop %s", name, m.viaAPI())
+	w.do(m, "snapshot update %s --tags keep=yes", name)
 	extra := w.newName("extra")
 	w.plainly(m, "snapshot create %s --cluster shop", extra)
 	w.do(m, "snapshot update %s --tags keep=no", extra)
 	w.do(m, "snapshot delete %s --cluster shop", extra)
 	for _, name := range old {
-		w.do(m, "cluster snapshot delete %s --wait", name)
+		w.do(m, "snapshot delete %s %s", name, m.viaAPI())
 		delete(w.backups, name)
 	}
 }
@@ -162,15 +163,15 @@ func importRedis(w *world) {
 	m, name, from := w.anyMachine(), w.newName("imported"), fmt.Sprint("--from redis://", w.network.Expose(source.Addr))
 
 	w.try(m, "import --to shop --switch %s", from)
-	w.try(m, "cluster import cancel shop")
+	w.try(m, "import --cancel --cluster shop %s", m.viaAPI())
 	w.try(m, "export --cluster shop --switch --to redis://%s", w.network.Expose(source.Addr)) // it is no replica
 	w.try(m, "export --cluster shop --cancel")
 	w.plainly(m, "cluster create %s --acl-name shop --wait %s", name, small)
-	w.do(m, "cluster import start %s --wait %s", name, from)
-	w.do(m, "cluster import cancel %s", name)
-	w.do(m, "cluster import start %s --wait %s", name, from)
-	w.do(m, "cluster import switch %s", name)
-	w.try(m, "cluster import cancel %s", name) // too late
+	w.do(m, "import --cluster %s %s %s", name, from, m.viaAPI())
+	w.do(m, "import --cancel --cluster %s %s", name, m.viaAPI())
+	w.do(m, "import --cluster %s %s %s", name, from, m.viaAPI())
+	w.do(m, "import --switch --cluster %s %s", name, m.viaAPI())
+	w.try(m, "import --cancel --cluster %s %s", name, m.viaAPI()) // too late
 	w.checkKey(name, "imported")
 	w.plainly(m, "cluster delete %s --wait", name)
 }
@@ -183,7 +184,7 @@ func mistakeTheTarget(w *world) {
 	w.try(m, "mirror --once --cluster shop %s", w.east.storeFlags("to", "prod"))
 	w.try(m, "promote --cluster shop --allow-data-loss --yes")
 	w.try(m, "recover --cluster shop")
-	w.try(m, "recover --all --yes --force --accept-loss")
+	w.try(m, "recover --all --yes --force --allow-data-loss")
 	w.try(m, "cluster create shop")
 	w.try(m, "upgrade finalize --cluster shop")
 	w.try(m, "upgrade rollback --cluster shop --wait")

@@ -80,7 +80,7 @@ func rebuildAtSecondSite(w *world) {
 	})
 	if rebuild.code == 0 {
 		for range 2 { // the idle cluster may log an election during one attempt
-			w.try(m, "recover --all --yes --accept-loss")
+			w.try(m, "recover --all --yes --allow-data-loss")
 		}
 		w.Fatalf("a second site was founded alongside a live quorum")
 	}

@@ -14,7 +14,7 @@ import (
 const standbyMemory = "320MiB"
 
 func (w *world) createStandby() {
-	w.plainly(w.west.reachable(), "cluster create shop --standby --acl-name inherited --mirror-store other --wait --num-replicas-per-shard 0 --node-memory "+standbyMemory)
+	w.plainly(w.west.reachable(), "standby create --cluster shop --acl-name inherited --mirror-store other --num-replicas-per-shard 0 --node-memory "+standbyMemory)
 	w.deployApplication(w.west)
 }
 
@@ -40,7 +40,7 @@ func switchOverAndBack(w *world) {
 	w.do(m, "switchover --cluster shop --if-generation %d", w.awaitRole(w.east, spec.RolePrimary))
 	w.awaitRole(w.west, spec.RolePrimary)
 	w.awaitRole(w.east, spec.RoleStandby)
-	w.try(m, "cluster region cancel shop") // too late
+	w.try(m, "switchover --cancel --cluster shop %s", m.viaAPI()) // too late
 	w.await(healthCheck, "the east has finished the switchover", w.east.settled)
 	w.refused(m, "user update shop --access-string off", "primary region")
 	w.switchBack()
@@ -49,7 +49,8 @@ func switchOverAndBack(w *world) {
 func (w *world) switchBack() {
 	w.awaitWrites(5)
 	w.checkWrites(w.west)
-	w.do(w.anyMachine(), "cluster region switchover shop --if-generation %d", w.awaitRole(w.east, spec.RoleStandby))
+	m := w.anyMachine()
+	w.do(m, "switchover --cluster shop --if-generation %d %s", w.awaitRole(w.east, spec.RoleStandby), m.viaAPI())
 	w.awaitRole(w.east, spec.RolePrimary)
 	w.awaitRole(w.west, spec.RoleStandby)
 }
@@ -61,8 +62,9 @@ func promoteStandby(w *world) {
 	w.awaitConditions(w.west.reachable(), "MirrorFailing shop")
 	w.followConditions(w.east.reachable(), shown)
 	w.awaitWrites(20)
-	w.attempt(w.west.reachable(), "cluster region promote shop --yes") // without permission
-	w.do(w.west.reachable(), "cluster region promote shop --allow-data-loss --yes")
+	west := w.west.reachable()
+	w.attempt(west, "promote --cluster shop --yes "+west.viaAPI()) // without permission
+	w.do(west, "promote --cluster shop --allow-data-loss --yes %s", west.viaAPI())
 	w.awaitWrites(20)
 	w.heal()
 	w.awaitRole(w.east, spec.RoleStandby)
@@ -141,10 +143,10 @@ func drillInStandby(w *world) {
 	w.do(west, "promote --cluster shop --allow-data-loss --yes")
 	w.send(w.west, "shop", "FLUSHALL")
 	w.heal()
-	east.AwaitOutput("cluster region show shop --json", `"phase": "(detached|following)"|"peer_phase": "detached"`) // the east has reacted
+	east.AwaitOutput("standby status --cluster shop --json "+east.viaAPI(), `"phase": "(detached|following)"|"peer_phase": "detached"`) // the east has reacted
 	w.checkWrites(w.east)
 
-	w.try(east, "cluster region detach shop")
+	w.try(east, "standby detach --cluster shop %s", east.viaAPI())
 	w.plainly(east, "cluster update shop --mirror-store= --wait")
 	w.checkVerdict(w.west)
 	w.west.stopApplication()

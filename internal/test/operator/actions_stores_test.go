@@ -103,7 +103,7 @@ func rebuildFromBucket(w *world) {
 	m := w.found(w.east, "--rebuild", "--encryption-key", w.masterKey)
 	w.join(w.east)
 	w.join(w.east)
-	w.plainly(m, "recover --all --yes --accept-loss")
+	w.plainly(m, "recover --all --yes --allow-data-loss")
 	w.awaitHealth()
 	w.deployApplication(w.east)
 }

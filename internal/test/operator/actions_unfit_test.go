@@ -79,7 +79,7 @@ func cutPrimaryFromBucket(w *world) {
 	l := w.pinPrimary(w.controlLeader())
 	began := w.awaitPrimaryMove(l, func() { w.network.Cut(l.primary.Host.Address, w.east.s3Address) })
 	w.awaitMoveEvent(l, "ControlPlaneMoved", began)
-	w.plainly(l.replica, "cluster snapshot create %s --cluster-name shop --wait", w.newBackup())
+	w.plainly(l.replica, "snapshot create %s --cluster shop %s", w.newBackup(), l.replica.viaAPI())
 	w.awaitConditions(l.replica, "BucketUnreachable "+l.primary.Name)
 	w.forgetMoves()
 }

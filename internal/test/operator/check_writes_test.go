@@ -92,7 +92,7 @@ func (l *ledger) forget(members []string) {
 }
 
 var (
-	lossPermission = regexp.MustCompile(`--force|--accept-loss`)
+	lossPermission = regexp.MustCompile(`--force|--allow-data-loss`)
 	lossReport     = regexp.MustCompile(`Acknowledged writes (were|may have been) lost: .*shop`)
 )
 

@@ -10,8 +10,8 @@ var Commands = struct {
 	ReadOnly []string
 }{
 	Changing: map[string][]string{
-		"failover":     {"failover", "cluster failover", "repair"},
-		"backups":      {"cluster snapshot create", "cluster snapshot update", "cluster snapshot delete", "snapshot update", "snapshot delete"},
+		"failover":     {"failover", "repair"},
+		"backups":      {"snapshot update", "snapshot delete"},
 		"clean-up":     {"snapshot create", "snapshot copy", "snapshot gc", "snapshot rm"},
 		"logins":       {"user create", "user update", "user delete", "acl create", "acl update", "acl delete", "token create", "token revoke", "control admit", "issuer create", "issuer update", "issuer delete"},
 		"parameters":   {"parameter-group create", "parameter-group update", "parameter-group delete", "cluster update"},
@@ -21,7 +21,7 @@ var Commands = struct {
 		"undo":         {"restore"},
 		"undelete":     {"cluster delete"},
 		"reshard":      {"cluster create", "reshard"},
-		"import":       {"import", "export", "cluster import start", "cluster import cancel", "cluster import switch"},
+		"import":       {"import", "export"},
 		"wrong-target": {"snapshot import", "standby create", "mirror", "upgrade finalize", "upgrade rollback"},
 		"etcds":        {"etcd add", "etcd drain", "etcd undrain", "etcd remove"},
 		"restart":      {"server restart"},
@@ -29,10 +29,10 @@ var Commands = struct {
 		"last-node":    {"server drain", "server undrain"},
 		"replace":      {"server", "server remove", "server token"},
 		"lose-etcd":    {"recover"},
-		"switchover":   {"switchover", "cluster region switchover", "cluster region cancel"},
-		"promotion":    {"cluster region promote"},
+		"switchover":   {"switchover"},
+		"promotion":    {"promote"},
 		"drill-copy":   {"standby drill"},
-		"drill":        {"standby detach", "promote", "cluster region detach"},
+		"drill":        {"standby detach"},
 	},
 	Exempt: map[string]string{
 		"agent":               startedByServer,
@@ -51,7 +51,7 @@ var Commands = struct {
 	ReadOnly: []string{
 		"changes", "doctor", "health", "history", "settings", "status", "verify", "version", "server env", "server ls", "server test-webhook", "server token ls", "etcd ls", "standby status", "store check",
 		"snapshot decrypt", "snapshot ls", "snapshot show", "snapshot verify", "wal cat", "wal ls", "wal verify",
-		"cluster ls", "cluster show", "cluster connection", "cluster import show", "cluster region show", "cluster snapshot ls", "cluster snapshot show",
+		"cluster ls", "cluster show", "cluster connection",
 		"acl ls", "acl show", "user ls", "user show", "issuer ls", "issuer show", "parameter-group ls", "parameter-group show", "token ls",
 		"host ls", "host show", "event ls", "operation ls", "operation wait",
 	},

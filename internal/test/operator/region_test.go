@@ -175,6 +175,11 @@ func (r *region) withAPI(use func(*apiclient.Client) error) error {
 	return r.reachable().withAPI(use)
 }
 
+// viaAPI returns the flags that send a command through this machine's control plane. Without them, most connect directly.
+func (m *machine) viaAPI() string {
+	return "--api " + m.State().APIURL() + " --api-ca " + m.Dir.Path(home.CA) + " --token-file " + m.Dir.Path(home.Token)
+}
+
 func (m *machine) withAPI(use func(*apiclient.Client) error) error {
 	state, err := m.Dir.Load()
 	if err != nil {

@@ -170,7 +170,7 @@ func (w *world) setUp() {
 	})
 	w.Cleanup(w.ledger.stop)
 	w.awaitHealth()
-	w.plainly(founder, "cluster snapshot create %s --cluster-name shop --wait", w.newBackup())
+	w.plainly(founder, "snapshot create %s --cluster shop %s", w.newBackup(), founder.viaAPI())
 }
 
 // fillArchive writes directly to the node, so that its log is idle afterwards. A write through the endpoint leaves a

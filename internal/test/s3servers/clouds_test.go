@@ -78,6 +78,6 @@ func changeToKeysAndBack(t *testing.T, b *buckets.Bucket, m *cluster.Machine) {
 	for previous, next := range []string{second, "none"} {
 		t.Log(m.Run(0, "server", "set", "--access-keys", next))
 		b.Revoke(previous)
-		m.Run(0, "cluster", "snapshot", "create", fmt.Sprint("after-", previous), "--cluster-name", "shop", "--wait")
+		m.Run(0, "snapshot", "create", fmt.Sprint("after-", previous), "--cluster", "shop")
 	}
 }

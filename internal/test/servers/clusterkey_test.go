@@ -68,11 +68,11 @@ func TestNodesStopOnlyIfTheyCanStartAgain(t *testing.T) {
 	})
 	setKey(first)
 	contains(t, fmt.Sprint(a.shop().EncryptionKeys), missing)
-	a.Run(0, "cluster", "snapshot", "create", "healed", "--cluster-name", "shop", "--wait")
+	a.createSnapshot("healed")
 
 	step("a key is required while the data is under it")
 	setKey(second)
-	a.Run(0, "cluster", "snapshot", "create", "second", "--cluster-name", "shop", "--wait")
+	a.createSnapshot("second")
 	must(t, os.Rename(path, path+".away"))
 	contains(t, a.Run(2, "cluster", "update", "shop", "--kms-key-arn", first), "is required", path+":")
 	must(t, os.Rename(path+".away", path))
@@ -96,7 +96,7 @@ func TestNodesStopOnlyIfTheyCanStartAgain(t *testing.T) {
 		return nil
 	})
 	app.write(a)
-	a.Run(0, "cluster", "snapshot", "create", "last", "--cluster-name", "shop", "--wait")
+	a.createSnapshot("last")
 }
 
 // refusesMissingKey expects every one of some machines to try a new key for shop. One that stalls needs another attempt.

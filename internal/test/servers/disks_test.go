@@ -53,7 +53,7 @@ func TestRecoveryReadsTheSurvivorsDisk(t *testing.T) {
 
 	step("a log that grows refuses the recovery before etcd is replaced")
 	stop := writeElsewhere(t, s3)
-	contains(t, c.Run(1, "recover", "--all", "--yes", "--force", "--accept-loss", "--cluster", "busy"), "running with another etcd")
+	contains(t, c.Run(1, "recover", "--all", "--yes", "--force", "--allow-data-loss", "--cluster", "busy"), "running with another etcd")
 	if stop(); c.State().View.Generation != 1 {
 		t.Fatal("etcd was replaced")
 	}

@@ -63,7 +63,7 @@ func TestIPv6Only(t *testing.T) {
 	addToShards(t, viaSidecar, 2)
 
 	step("the bucket takes a snapshot, and doctor reaches everything")
-	a.Run(0, "cluster", "snapshot", "create", "first", "--cluster-name", "shop", "--wait")
+	a.createSnapshot("first")
 	a.AwaitOutput("status", "Health: ok")
 	contains(t, a.Run(0, "doctor", "--quick"), "0 problems", "whether the master key", "1 unchecked")
 

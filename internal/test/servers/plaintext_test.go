@@ -50,7 +50,7 @@ func (s *site) checkEncryption(app *redis.Client) {
 	rand.Read(value) // compression leaves it as it is
 	marker := value[2000:2032]
 	testenv.Eventually(t, patience, "the marker is stored", func(ctx context.Context) error { return app.Set(ctx, key, value, 0).Err() })
-	a.Run(0, "cluster", "snapshot", "create", "first", "--cluster-name", "shop", "--wait")
+	a.createSnapshot("first")
 	restore := strings.Fields("cluster create --snapshot-name first --acl-name shop --node-memory 64MiB --num-replicas-per-shard 0 --wait")
 	a.Run(0, append(restore, "copy")...)
 

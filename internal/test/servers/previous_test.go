@@ -102,7 +102,7 @@ func upgradeAndRollBack(t *testing.T, build string, newestLevel int) {
 	}
 
 	step("a snapshot, and a cold start with any settings that the previous release lacks")
-	a.Run(0, "cluster", "snapshot", "create", "upgraded", "--cluster-name", "shop", "--wait")
+	a.createSnapshot("upgraded")
 	w.awaitWrites(a)
 	for _, m := range []*machine{a, b, c} {
 		m.Kill() // so that no node can hand over

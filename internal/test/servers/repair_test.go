@@ -55,7 +55,7 @@ func TestRepairOnAServer(t *testing.T) {
 	a.Run(0, "failover", "--cluster", "shop")
 	a.says(0, "event ls", "`redoubt failover` requested it")
 	app.write(a)
-	a.Run(0, "cluster", "snapshot", "create", "after", "--cluster-name", "shop", "--wait")
+	a.createSnapshot("after")
 	a.awaitHealthy(condition.EndpointDown) // the machines share an address
 }
 

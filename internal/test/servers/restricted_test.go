@@ -69,7 +69,7 @@ func TestRestrictedMachines(t *testing.T) {
 
 	step("a snapshot leaves the reserve to etcd")
 	a.Shell("fallocate -l $(($(df --output=avail -m etcd | tail -1) - 150))M etcd/filler")
-	a.Run(0, "cluster", "snapshot", "create", "first", "--cluster-name", "shop")
+	a.requestSnapshot("first")
 	testenv.Eventually(t, patience, "the snapshot is refused", func(context.Context) error {
 		if log := a.Log(); !strings.Contains(log, "keeps 160 MiB in reserve") {
 			return fmt.Errorf("the log has no refusal:\n%s", log)
@@ -77,8 +77,8 @@ func TestRestrictedMachines(t *testing.T) {
 		return nil
 	})
 	a.Shell("rm etcd/filler")
-	a.Run(0, "cluster", "snapshot", "create", "second", "--cluster-name", "shop", "--wait")
-	a.Run(0, "cluster", "snapshot", "rm", "second", "--wait")
+	a.createSnapshot("second")
+	a.says(0, "snapshot delete second"+a.withToken())
 
 	step("raft bypasses the proxy")
 	join := a.JoinArgs()

@@ -143,7 +143,7 @@ func (m *machine) pidOf(child string) int {
 
 func (s *riskSite) backgroundWork() {
 	s.holdSnapshot.Store(true)
-	s.a.says(0, "cluster snapshot create hung --cluster-name shop")
+	s.a.requestSnapshot("hung")
 	var pid int
 	testenv.Eventually(s.t, patience, "the snapshot process", func(ctx context.Context) (err error) {
 		parents := fmt.Sprintf("%d,%d,%d", s.a.pidOf("control"), s.b.pidOf("control"), s.c.pidOf("control"))

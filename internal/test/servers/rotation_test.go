@@ -124,7 +124,7 @@ func (m *machine) stageKey() string {
 // snapshotFile takes a snapshot of shop.
 func (m *machine) snapshotFile(s3 *stores.S3, name string) string {
 	m.t.Helper()
-	m.Run(0, "cluster", "snapshot", "create", name, "--cluster-name", "shop", "--wait")
+	m.createSnapshot(name)
 	return s3.ObjectPath("prod/shop/snapshots/" + name + "/0000.rdb")
 }
 
@@ -225,7 +225,7 @@ func TestRotation(t *testing.T) {
 	a.Start(a.InitArgs(s3, "--rebuild", "--encryption-key", "file:"+newKey)...).AwaitReady()
 	contains(t, a.read(home.CA), ca)
 	newMachine(t, "e", program).Start(a.JoinArgs()...).AwaitReady()
-	a.Run(0, "recover", "--all", "--yes", "--accept-loss")
+	a.Run(0, "recover", "--all", "--yes", "--allow-data-loss")
 	app.write(a)
 	a.Run(0, "cluster", "create", "copy", "--snapshot-name", "before", "--acl-name", "shop", "--num-replicas-per-shard", "0", "--node-memory", "256MiB", "--wait")
 }

@@ -290,7 +290,7 @@ func TestOneMachine(t *testing.T) {
 	contains(t, a.read(home.CA), ca)
 	contains(t, a.Run(1, "cluster", "ls"), "recover --all")
 	a.AwaitOutput("status", "critical RecoveryUnfinished")
-	a.Run(0, "recover", "--all", "--yes", "--accept-loss")
+	a.Run(0, "recover", "--all", "--yes", "--allow-data-loss")
 	app.write(a)
 	a.hasDefaults(spec.DefaultsV2)
 	a.hasFixedReserve()

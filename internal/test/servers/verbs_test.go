@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	apiclient "github.com/redoubtdb/redoubt/control/client"
 	"github.com/redoubtdb/redoubt/control/spec"
 	"github.com/redoubtdb/redoubt/internal/server/home"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
@@ -22,14 +23,30 @@ func (m *machine) withToken() string {
 	return " --api " + m.State().APIURL() + " --api-ca " + m.Dir.Path(home.CA) + " --token-file " + m.Dir.Path(home.Token)
 }
 
+// createSnapshot has the control plane create a snapshot of shop.
+func (m *machine) createSnapshot(name string) {
+	m.t.Helper()
+	m.says(0, "snapshot create "+name+" --cluster shop"+m.withToken())
+}
+
+// requestSnapshot is createSnapshot without the wait.
+func (m *machine) requestSnapshot(name string) {
+	m.t.Helper()
+	api, err := apiclient.New(apiclient.Config{URL: m.State().APIURL(), TokenSource: apiclient.TokenFile(m.Dir.Path(home.Token)), CA: []byte(m.read(home.CA))})
+	must(m.t, err)
+	defer api.Close()
+	_, err = api.Snapshots.Create(m.t.Context(), spec.Snapshot{Name: name, ClusterName: "shop"})
+	must(m.t, err)
+}
+
 // importsThroughTheControlPlane needs an empty shop.
 func (m *machine) importsThroughTheControlPlane() {
 	source := testenv.StartRedis(m.t, "--repl-diskless-sync-delay", "0")
 	defer source.Kill()
 	start := "import --cluster shop --from redis://" + source.Addr
 	m.says(0, start+m.withToken(), "following", "redoubt import --switch --cluster shop")
-	m.says(0, "cluster import show shop", "following", "redoubt cluster import switch shop")
-	m.says(0, "import --to shop --abort", "The import was aborted.")
+	m.says(0, "import --cluster shop --status", "following", "redoubt import --switch --cluster shop")
+	m.says(0, "import --to shop --cancel", "The import was aborted.")
 	m.says(0, "import --cluster shop --status", "canceled")
 	m.says(0, start+" --background")
 	m.says(0, "import --cluster shop --switch", "point your applications")
@@ -54,7 +71,7 @@ func (m *machine) managesSnapshots() {
 		m.says(0, "snapshot delete --cluster shop "+name, "Snapshot "+name+" was deleted.")
 		m.says(3, "snapshot show --cluster shop "+name)
 	}
-	m.says(3, "cluster snapshot show listed")
+	m.says(3, "snapshot show listed"+m.withToken())
 }
 
 // saveReplica saves the memory of shop's replica with no flag but its name, although it has TLS and a password.

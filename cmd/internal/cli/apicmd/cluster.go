@@ -22,7 +22,7 @@ Failovers, snapshots, imports and standby regions have their own top-level comma
 
 `+exit.Help)
 	r := managed.Clusters()
-	cmd.AddCommand(r.List(), r.Get(), newClusterConnection(), r.Create(), r.Update(), newClusterDelete(r), newClusterFailover(), newClusterRestart(r), newClusterRotateCA(r), newClusterSnapshot(), newClusterImport(), newClusterRegion())
+	cmd.AddCommand(r.List(), r.Get(), newClusterConnection(), r.Create(), r.Update(), newClusterDelete(r), newClusterRestart(r), newClusterRotateCA(r))
 	return cmd
 }
 
@@ -50,34 +50,5 @@ present certificates from the new CA and the old CA is removed. This cannot be u
 			return r.Changed(cmd, c, a, w, args[0], next, "is getting a new CA", "has a new CA: distribute its ca_certificate to all clients")
 		})
 	})
-	return cmd
-}
-
-func newClusterFailover() *cobra.Command {
-	cmd := &cobra.Command{
-		Use: "failover NAME", Hidden: true, Short: "Run a planned failover from a shard's primary to a replica",
-		Long: `Runs a planned failover of a shard through the control plane. This is the former
-spelling of "redoubt failover --cluster NAME".
-
-` + exit.Help,
-		Example: "  redoubt cluster failover main --wait\n  redoubt cluster failover main --to main-0001-002",
-		Args:    usage.OneArg("name"),
-	}
-	shard := cmd.Flags().Int("shard", 0, "shard number, as listed by \"redoubt cluster show\"; not needed with --to")
-	to := cmd.Flags().String("to", "", "replica to promote (default: any replica)")
-	w := controlapi.AddWait(cmd)
-	a := controlapi.AddFlags(cmd)
-	cmd.RunE = managed.Run(a, w, func(c managed.Call) error { return c.Failover(wire.Failover{Shard: *shard, To: *to}) })
-	return cmd
-}
-
-func newClusterSnapshot() *cobra.Command {
-	cmd := usage.Group("snapshot", "Create, list and delete snapshots through the control plane",
-		`Manages the snapshots of a control plane's clusters. This is the former spelling of
-"redoubt snapshot".
-
-`+exit.Help)
-	cmd.Hidden = true
-	cmd.AddCommand(managed.Snapshots().Commands()...)
 	return cmd
 }

@@ -37,15 +37,9 @@ type Waiter struct {
 
 // AddWait adds --wait and its timeout.
 func AddWait(cmd *cobra.Command) *Waiter {
-	w := AlwaysWait(cmd)
-	cmd.Flags().BoolVar(&w.Wait, "wait", false, "wait for the operation to finish")
-	return w
-}
-
-// AlwaysWait is like AddWait, for a command that always waits.
-func AlwaysWait(cmd *cobra.Command) *Waiter {
-	w := &Waiter{Wait: true}
+	w := new(Waiter)
 	cmd.Flags().DurationVar(&w.Timeout, "timeout", time.Hour, "maximum time to wait")
+	cmd.Flags().BoolVar(&w.Wait, "wait", false, "wait for the operation to finish")
 	return w
 }
 

@@ -39,7 +39,7 @@ func TestInterruptedWaitNamesTheOperation(t *testing.T) {
 		var stderr strings.Builder
 		cmd.SetContext(ctx)
 		cmd.SetErr(&stderr)
-		err = AlwaysWait(&cmd).Follow(&cmd, client, "op-1")
+		err = waiting().Follow(&cmd, client, "op-1")
 		if named := strings.Contains(stderr.String(), "operation wait op-1"); named != (operation.State == wire.Running) || (err == nil) != (operation.State == wire.Done) {
 			t.Errorf("%s: printed %q, and returned %v", operation.State, stderr.String(), err)
 		}
@@ -69,7 +69,7 @@ func TestLongWaitGivesItsReasonWithoutATerminal(t *testing.T) {
 			cmd.SetContext(t.Context())
 			cmd.SetErr(&stderr)
 			cmd.Flags().Bool("json", false, "")
-			w := AlwaysWait(&cmd)
+			w := waiting()
 			if err := cmd.ParseFlags(strings.Fields(flags)); err != nil {
 				t.Fatal(err)
 			}
@@ -108,7 +108,7 @@ func TestWaitPrintsTheRepliesThatItsOperationDropped(t *testing.T) {
 	var stderr strings.Builder
 	cmd.SetContext(t.Context())
 	cmd.SetErr(&stderr)
-	err = AlwaysWait(&cmd).Follow(&cmd, client, "op-1")
+	err = waiting().Follow(&cmd, client, "op-1")
 	if err != nil || stderr.String() != "Warning: RepliesDropped: node a dropped one\n" {
 		t.Errorf("printed %q, and returned %v", &stderr, err)
 	}
@@ -143,3 +143,5 @@ func TestOperationOfARepeatedUpdate(t *testing.T) {
 		}
 	}
 }
+
+func waiting() *Waiter { return &Waiter{Wait: true, Timeout: time.Hour} }

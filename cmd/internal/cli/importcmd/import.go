@@ -90,7 +90,6 @@ To import files, use "redoubt snapshot import".
 	f.StringVar(&o.config.TempDir, "temp-dir", "", "directory that buffers received data until it is applied (default: the system's temporary directory)")
 	f.BoolVar(&o.end, "end", false, "finish an import whose source is lost: keep the data received so far and enable writes")
 	f.BoolVar(&o.abort, "cancel", false, "cancel an import: delete the data received so far and enable writes")
-	flags.AddAlias(f, "abort", "cancel")
 	f.BoolVar(&o.background, "background", false, "let the control plane run the import, and return once it has connected to the source")
 	f.BoolVar(&o.status, "status", false, "show the phase, keys, throughput and lag of the control plane's import")
 	f.DurationVar(&o.timeout, "timeout", managed.DefaultTimeout, "maximum time to wait for the control plane's import")

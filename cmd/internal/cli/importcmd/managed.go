@@ -68,10 +68,7 @@ func (o *options) runManaged(cmd *cobra.Command, s *target.Session) error {
 	if err != nil {
 		return err
 	}
-	return call.PrintImport(now, managed.ImportCommands{
-		Show:   "redoubt import --status --cluster",
-		Switch: "redoubt import --switch --cluster", SwitchStopped: "redoubt import --switch --writers-stopped --cluster",
-	})
+	return call.PrintImport(now)
 }
 
 // endManaged ends or cancels the control plane's import, and says what became of the data.

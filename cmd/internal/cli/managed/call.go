@@ -16,8 +16,7 @@ import (
 // DefaultTimeout is how long a verb waits for the control plane.
 const DefaultTimeout = time.Hour
 
-// A Call runs a verb through the control plane, and prints the result. The verb shares it with its former spelling
-// under `redoubt cluster`.
+// A Call runs a verb through the control plane, and prints the result.
 type Call struct {
 	cmd     *cobra.Command
 	client  *apiclient.Client
@@ -30,13 +29,6 @@ type Call struct {
 func For(cmd *cobra.Command, s *target.Session, timeout time.Duration) Call {
 	*s.Login().JSON, _ = cmd.Flags().GetBool("json")
 	return Call{cmd, s.API, s.Login(), &controlapi.Waiter{Wait: true, Timeout: timeout}, s.Conn.Cluster}
-}
-
-// Run returns the RunE of a former spelling, whose argument is the cluster.
-func Run(a *controlapi.Options, w *controlapi.Waiter, run func(Call) error) func(*cobra.Command, []string) error {
-	return controlapi.Run(a, func(cmd *cobra.Command, c *apiclient.Client, args []string) error {
-		return run(Call{cmd, c, a, w, args[0]})
-	})
 }
 
 // Failover runs a planned failover.

@@ -151,11 +151,8 @@ func giveUpImport(i *wire.Import) string {
 	return "run `" + command + " --end` to keep " + kept + " and accept writes, or `" + command + " --cancel` to delete it"
 }
 
-// ImportCommands are the command lines that continue an import, up to the cluster's name.
-type ImportCommands struct{ Show, Switch, SwitchStopped string }
-
 // PrintImport prints an import and its next step.
-func (c Call) PrintImport(i *wire.Import, run ImportCommands) error {
+func (c Call) PrintImport(i *wire.Import) error {
 	if *c.login.JSON {
 		return output.JSON(c.cmd.OutOrStdout(), i)
 	}
@@ -170,9 +167,9 @@ func (c Call) PrintImport(i *wire.Import, run ImportCommands) error {
 		rows = append(rows, [2]string{"paused", "writes on the sources are paused until " + moment.Format(i.PausedUntil) + ": shut them down before then"})
 	}
 	next := map[wire.ImportPhase]string{
-		wire.ImportCopying:   run.Show + " " + i.Cluster,
-		wire.ImportFollowing: run.Switch + " " + i.Cluster,
-		wire.ImportCopied:    "stop the writers, then: " + run.SwitchStopped + " " + i.Cluster,
+		wire.ImportCopying:   "redoubt import --status --cluster " + i.Cluster,
+		wire.ImportFollowing: "redoubt import --switch --cluster " + i.Cluster,
+		wire.ImportCopied:    "stop the writers, then: redoubt import --switch --writers-stopped --cluster " + i.Cluster,
 		wire.ImportSwitched:  "point your applications at the cluster",
 		wire.ImportFailed:    "fix the cause and start the import again; if the cluster rejects writes and you give up, " + giveUpImport(i),
 	}

@@ -30,7 +30,7 @@ func TestEarlierImportDoesNotPassForADirectOne(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if err := c.PrintImport(i, ImportCommands{}); err != nil || strings.Contains(out.String(), "earlier") {
+		if err := c.PrintImport(i); err != nil || strings.Contains(out.String(), "earlier") {
 			t.Errorf("%v, %s", err, &out)
 		}
 		clitest.WantContains(t, "the status", out.String(), "has no importer", "redoubt import --cluster shop --cancel", "--end")
@@ -56,7 +56,7 @@ func TestImportWithoutItsSourceShowsTheWayOut(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	err = c.PrintImport(i, ImportCommands{Switch: "redoubt import --switch --cluster"})
+	err = c.PrintImport(i)
 	if err != nil || strings.Contains(out.String(), "behind") || strings.Contains(out.String(), "--switch") {
 		t.Errorf("%v, %s", err, &out)
 	}
@@ -73,7 +73,7 @@ func TestFailedImportOffersToKeepTheCopy(t *testing.T) {
 	cmd := &cobra.Command{}
 	cmd.SetOut(&out)
 	c := Call{cmd, nil, &controlapi.Options{JSON: new(false)}, nil, "shop"}
-	if err := c.PrintImport(&wire.Import{Cluster: "shop", Phase: wire.ImportFailed, Problem: "wrong password"}, ImportCommands{}); err != nil {
+	if err := c.PrintImport(&wire.Import{Cluster: "shop", Phase: wire.ImportFailed, Problem: "wrong password"}); err != nil {
 		t.Fatal(err)
 	}
 	clitest.WantContains(t, "the status", out.String(), "start the import again", "shop --end", "shop --cancel")

@@ -9,8 +9,6 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/spf13/cobra"
-
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/output"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/usage"
 	apiclient "github.com/redoubtdb/redoubt/control/client"
@@ -37,11 +35,6 @@ func (c Call) Switchover(generation uint64, timeout time.Duration, allowClientCh
 		change.body.Timeout = timeout.String()
 	}
 	return ExplainInterruptedSwitchover(c.cmd.Context(), c.changeRegion(change, generation))
-}
-
-// AddClientChangesFlag adds a switchover's --allow-client-changes.
-func AddClientChangesFlag(cmd *cobra.Command, allow *bool) {
-	cmd.Flags().BoolVar(allow, "allow-client-changes", false, "switch over although the standby's ports, TLS setting or module-dialect differ")
 }
 
 // ExplainInterruptedSwitchover replaces the error of a switchover whose command was interrupted.

@@ -59,8 +59,6 @@ func Clusters() *resource.Kind[spec.Cluster, spec.Cluster] {
 			f.Bool("skip-unsupported", false, "skip unsupported data in those files, such as module values")
 			f.Bool("skip-unsupported-indexes", false, "skip unsupported search indexes in those files, but no keys")
 			f.Bool("allow-incomplete", false, "import those files even if they hold only some shards of a cluster")
-			f.Bool("standby", false, "create the standby of the cluster with this name in --mirror-store")
-			f.Lookup("standby").Hidden = true // the former spelling of `redoubt standby create`
 			f.String("restore-from", "", "source cluster for point-in-time recovery")
 			f.String("at", "", "point in time to restore, such as 2026-12-18T14:31:59Z or -10m (default: now)")
 			f.Int("at-seq", 0, "restore up to and including this log entry, instead of --at; not for a sharded source")
@@ -124,9 +122,6 @@ func restoreFields(cmd *cobra.Command, fields map[string]any) error {
 func prepareCluster(cmd *cobra.Command, c *apiclient.Client, in *spec.Cluster) error {
 	f := cmd.Flags().Lookup("encrypt-snapshots")
 	in.PlainSnapshots = f != nil && f.Changed && f.Value.String() == "false"
-	if standby, _ := cmd.Flags().GetBool("standby"); standby {
-		inheritFromPrimary(cmd, in)
-	}
 	if err := inheritFromSnapshot(cmd, c, in); err != nil {
 		return err
 	}

@@ -4,8 +4,6 @@ import (
 	"encoding/json"
 	"strconv"
 
-	"github.com/spf13/pflag"
-
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/output"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/resource"
 	apiclient "github.com/redoubtdb/redoubt/control/client"
@@ -13,20 +11,13 @@ import (
 	"github.com/redoubtdb/redoubt/control/wire"
 )
 
-// Snapshots returns the commands of the snapshots that the control plane lists.
+// Snapshots describes the snapshots that the control plane lists.
 func Snapshots() *resource.Kind[spec.Snapshot, spec.Snapshot] {
 	return &resource.Kind[spec.Snapshot, spec.Snapshot]{
-		Group: "cluster snapshot", One: "Snapshot", WithArticle: "a snapshot", Many: "snapshots", Async: true,
-		About:     "Creates a snapshot of a cluster's current state. The control plane builds it without\nputting load on the nodes, and verifies it before publishing it. It holds all shards at\none moment, also during resharding, and can be restored into any number of shards.",
+		One:       "Snapshot",
 		Resources: func(c *apiclient.Client) *apiclient.Resources[spec.Snapshot, spec.Snapshot] { return c.Snapshots },
-		Blank:     func(name string) spec.Snapshot { return spec.Snapshot{Name: name} },
-		Flags:     func(f *pflag.FlagSet) { f.StringToString("tags", nil, "tags, as key=value pairs") },
-		CreateFlags: func(f *pflag.FlagSet) {
-			f.String("cluster-name", "", "cluster to take the snapshot of")
-		},
-		Examples: []string{"main --cluster-name shop --wait"}, Change: "--tags keep=yes",
-		Heads: []string{"NAME", "CLUSTER", "STATUS", "MADE", "SIZE", "KEYS"},
-		Row:   snapshotRow,
+		Heads:     []string{"NAME", "CLUSTER", "STATUS", "MADE", "SIZE", "KEYS"},
+		Row:       snapshotRow,
 	}
 }
 

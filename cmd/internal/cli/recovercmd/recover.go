@@ -75,7 +75,6 @@ To recover a "redoubt dev", use "redoubt dev --recover".
 	cmd.Flags().BoolVar(&o.all, "all", false, "recover the whole installation, with the writes that running nodes hold")
 	cmd.Flags().BoolVarP(&o.yes, "yes", "y", false, "with --all: do not ask for confirmation")
 	cmd.Flags().BoolVar(&o.acceptLoss, "allow-data-loss", false, "with --all: continue although some acknowledged writes cannot be recovered")
-	flags.AddAlias(cmd.Flags(), "accept-loss", "allow-data-loss")
 	cmd.Flags().BoolVar(&o.force, "force", false, "with --all: replace the etcd of redoubt server although unreachable machines may still have its quorum")
 	cmd.Flags().StringArrayVar(&o.dataDirs, "etcd-data-dir", nil, "with --all: also recover the writes in this data `directory` of a stopped etcd member; can be repeated")
 	cmd.Flags().BoolVar(&o.DryRun, "dry-run", false, "report what would be recovered without changing anything")
@@ -118,7 +117,7 @@ type options struct {
 
 // check refuses the flags of the command's other form.
 func (o *options) check(cmd *cobra.Command) error {
-	others, text := []string{"yes", "allow-data-loss", "accept-loss", "force", "etcd-data-dir"}, "--%s needs --all"
+	others, text := []string{"yes", "allow-data-loss", "force", "etcd-data-dir"}, "--%s needs --all"
 	if o.all {
 		others, text = []string{"keep-etcd", "up-to", "shard"}, "--%s applies to one cluster: use it without --all"
 	}

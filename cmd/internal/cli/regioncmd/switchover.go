@@ -35,7 +35,7 @@ redoubt dev know it.`,
 	})
 	cancel := c.Flags().Bool("cancel", false, "cancel a switchover that is not yet decided")
 	c.Flags().DurationVar(&c.options.Timeout, "timeout", region.DefaultTimeout, "cancel the switchover unless it is decided within this time")
-	managed.AddClientChangesFlag(c.Command, &c.options.AllowClientChanges)
+	c.Flags().BoolVar(&c.options.AllowClientChanges, "allow-client-changes", false, "switch over although the standby's ports, TLS setting or module-dialect differ")
 	c.addGenerationFlag()
 	c.verb = target.Verb{Owned: isManagedStandby}
 	c.addOtherFlags("peer")
