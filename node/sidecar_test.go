@@ -175,13 +175,13 @@ func TestSidecarIsRefusedLikeAClient(t *testing.T) {
 	awaitRefusal(t, nil, n.Addr(), "max number of clients")
 	awaitRefusal(t, files, n.TLSAddr(), "max number of clients")
 
-	// An older node has only the channel on its plain port, and ignores the ALPN name on its TLS port.
-	older := func(config *tls.Config) string {
+	// These servers complete a handshake, but do not select the ALPN name of sidecars.
+	other := func(config *tls.Config) string {
 		return accepting(t, func(nc net.Conn) { tls.Server(nc, config).Handshake(); nc.Close() })
 	}
-	awaitRefusal(t, nil, older(n.identity.Accepting(func(string) bool { return false })), "too old")
-	awaitRefusal(t, nil, accepting(t, func(nc net.Conn) { nc.Close() }), "too old") // its primary port
-	awaitRefusal(t, files, older(&tls.Config{Certificates: n.listening.Files.Config().Certificates}), "too old")
+	awaitRefusal(t, nil, other(n.identity.Accepting(func(string) bool { return false })), "does not accept this relay")
+	awaitRefusal(t, nil, accepting(t, func(nc net.Conn) { nc.Close() }), "closed the connection")
+	awaitRefusal(t, files, other(&tls.Config{Certificates: n.listening.Files.Config().Certificates}), "does not accept this relay")
 }
 
 func TestSidecarsCanBeDisabled(t *testing.T) {

@@ -97,7 +97,7 @@ func (r *clusterResource) Delete(ctx context.Context, req resource.DeleteRequest
 			return nil, err
 		}
 		request.Generation = state.plannedGeneration(now)
-		gone, _, err := r.Clusters.DeleteCompatibly(ctx, name, request)
+		gone, err := r.Clusters.DeleteWith(ctx, name, request)
 		if err == nil && gone.Deleting != nil {
 			final = gone.Deleting.FinalSnapshotName
 		}

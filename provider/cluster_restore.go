@@ -85,7 +85,6 @@ func (r *clusterResource) checkSource(ctx context.Context, c *spec.Cluster, at a
 	switch {
 	case errors.As(err, &invalid):
 		at.problems(diags, "Invalid source for the cluster's data", invalid.Fields)
-	case isGone(err): // an older control plane
 	case err != nil:
 		diags.AddWarning("The source of the cluster's data could not be checked", sentence(err.Error()))
 	default:

@@ -17,7 +17,7 @@ const (
 		"not change with failovers or in-place updates. It also survives the loss of a host if the control plane has an " +
 		"`--endpoint-address`. In cluster mode, it is the address from which cluster clients discover the nodes, as in MemoryDB."
 	readerText = "Endpoint for read-only clients, which routes to a replica, or to the primary if there is none, as a list with one element. " +
-		"It is empty until the first primary is elected, and while the cluster has nodes that are too old to support it; in that case " +
+		"It is empty until the first primary is elected, and while the hosts cannot hold an endpoint; in that case " +
 		"`cluster_endpoint` changes with each failover. It is also empty in cluster mode, where clients find the replicas themselves."
 )
 

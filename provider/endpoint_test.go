@@ -81,8 +81,8 @@ func TestEndpointsOutliveNodes(t *testing.T) {
 	)
 }
 
-// Nodes that are too old have the primary itself as the endpoint, until they are upgraded.
-func TestEndpointsOfOldNodes(t *testing.T) {
+// While the hosts cannot hold an endpoint, the primary itself is the endpoint.
+func TestEndpointsWithoutRelays(t *testing.T) {
 	testenv.Exhaustive(t)
 	t.Parallel()
 	c := startControl(t)

@@ -146,12 +146,12 @@ func elect(t *testing.T, cli *clientv3.Client) store.Fence {
 type hosts struct{}
 
 func (hosts) Hosts(context.Context) ([]fleet.Host, error) {
-	all := []fleet.Host{{ID: "h1", AZ: "a", Tuning: true, Engines: []string{"1.0.0", "1.2.0", "1.3.0"}}}
+	all := []fleet.Host{{ID: "h1", AZ: "a", Engines: []string{"1.0.0", "1.2.0", "1.3.0"}}}
 	for i, az := range []string{"b", "c", "a", "b", "c"} {
-		all = append(all, fleet.Host{ID: fmt.Sprint("h", i+2), AZ: az, Tuning: true, Engines: []string{"1.0.0", "1.2.0"}})
+		all = append(all, fleet.Host{ID: fmt.Sprint("h", i+2), AZ: az, Engines: []string{"1.0.0", "1.2.0"}})
 	}
 	for i := range all {
-		all[i].Memory, all[i].ClusterEngines, all[i].DefaultUserEngines = 1<<40, all[i].Engines, all[i].Engines
+		all[i].Memory, all[i].DefaultUserEngines = 1<<40, all[i].Engines
 	}
 	return all, nil
 }

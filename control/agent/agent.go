@@ -209,7 +209,6 @@ func (a *Agent) open(dir, instance string) error {
 	if err := a.keeper.find(cfg.EndLeft); err != nil {
 		return err
 	}
-	a.relay.outdated.Store(a.keeper.core.hasOutdatedRelay())
 	a.opener = keywrap.NewOpener(cfg.Keys, a.log)
 	for _, n := range a.keeper.core.nodes {
 		if last := n.last(); last != nil {
@@ -298,7 +297,6 @@ func (a *Agent) attend(ctx context.Context, reporter *fleet.Reporter) error {
 		}
 	})
 	wg.Go(func() { a.tendHost(wctx, reg) })
-	wg.Go(func() { a.upgradeRelay(wctx) })
 	wg.Go(func() { a.opener.Run(wctx) })
 	if a.cfg.OpenStore != nil {
 		wg.Go(func() { reg.ServePreflights(wctx, a.preflight) })

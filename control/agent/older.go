@@ -11,7 +11,6 @@ import (
 	"github.com/redoubtdb/redoubt/control/fleet"
 	"github.com/redoubtdb/redoubt/control/spec"
 	"github.com/redoubtdb/redoubt/internal/config"
-	"github.com/redoubtdb/redoubt/internal/crypto/masterkey"
 	"github.com/redoubtdb/redoubt/internal/storage/level"
 )
 
@@ -37,21 +36,7 @@ func (h *host) configFor(a fleet.Assignment, program, dir string) ([]byte, error
 	site.Flags, a.Parameters = maps.Clone(site.Flags), maps.Clone(a.Parameters)
 	maps.DeleteFunc(site.Flags, func(name string, _ any) bool { return unknown(name) })
 	maps.DeleteFunc(a.Parameters, func(name, _ string) bool { return unknown(name) })
-	if keys := a.Parameters["encryption-key"]; keys != "" {
-		a.Parameters["encryption-key"] = withoutLostKeys(keys)
-	}
 	return site.config(a, dir)
-}
-
-// withoutLostKeys omits the former master keys that cannot be read. An older engine requires them all, needed or not.
-func withoutLostKeys(list string) string {
-	var kept []string
-	for i, key := range strings.Split(list, ",") {
-		if _, err := masterkey.Open([]string{key}); err == nil || i == 0 {
-			kept = append(kept, key)
-		}
-	}
-	return strings.Join(kept, ",")
 }
 
 // nodeHelp returns an engine's help, which is the only list of flags that released versions give. It is empty for an

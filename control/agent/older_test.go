@@ -11,16 +11,13 @@ import (
 
 	"github.com/redoubtdb/redoubt/control/fleet"
 	"github.com/redoubtdb/redoubt/internal/storage/level"
-	"github.com/redoubtdb/redoubt/internal/test/keytest"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 )
 
 func TestOlderEngineGetsOnlyItsSettings(t *testing.T) {
-	const script = "#!/bin/sh\nif [ $1 = version ]; then echo '{\"level\": %d}'; else echo '  --lease-ttl duration  --databases int  --encryption-key strings'; fi\n"
+	const script = "#!/bin/sh\nif [ $1 = version ]; then echo '{\"level\": %d}'; else echo '  --lease-ttl duration  --databases int'; fi\n"
 	h := &host{version: "v2.0.0", engines: Engines{Dir: t.TempDir()}, log: slog.New(slog.DiscardHandler), site: site{Flags: map[string]any{"lease-ttl": "9s", "segment-age": "1s"}}}
-	former := keytest.File(t)
-	current, lost := former+".new", former+".lost"
-	parameters := map[string]string{"encryption-key": current + "," + lost + "," + former, "databases": "4", "io-threads": "2"}
+	parameters := map[string]string{"databases": "4", "io-threads": "2"}
 	for _, c := range []struct {
 		engine string
 		reads  int
@@ -36,9 +33,6 @@ func TestOlderEngineGetsOnlyItsSettings(t *testing.T) {
 		})
 		got, err := h.configFor(fleet.Assignment{Engine: c.engine, Parameters: parameters}, program, "")
 		must(t, err)
-		if text := string(got); !strings.Contains(text, current+",") || !strings.Contains(text, former+"\n") || strings.Contains(text, lost) != (c.engine == h.version) {
-			t.Errorf("engine %s gets the wrong keys:\n%s", c.engine, got)
-		}
 		for name, want := range map[string]bool{"cluster": true, "lease-ttl": true, "databases": true, "segment-age": c.all, "io-threads": c.all} {
 			if strings.Contains(string(got), name+":") != want {
 				t.Errorf("engine %s should get %s: %v, but gets:\n%s", c.engine, name, want, got)

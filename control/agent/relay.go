@@ -1,23 +1,20 @@
 package agent
 
 import (
-	"context"
 	"fmt"
 	"maps"
 	"slices"
 	"strings"
 	"sync/atomic"
-	"time"
 
 	"github.com/redoubtdb/redoubt/control/fleet"
-	"github.com/redoubtdb/redoubt/internal/base/backoff"
 	"github.com/redoubtdb/redoubt/internal/etcd/etcdauth"
 	"github.com/redoubtdb/redoubt/internal/telemetry/metricsserver"
 )
 
 // The relay holds the host's endpoints (`redoubt relay`). It is kept as nodes are, in a folder of
 // this name, and outlives the agent as they do. It is not restarted for another version: its
-// clients would notice, and nodes of any version take what it brings. See upgradeRelay for the exception.
+// clients would notice, and nodes of any version take what it brings.
 const relayName = "relay"
 
 // relayFlags are those that it has in common with nodes.
@@ -32,9 +29,7 @@ func (a *Agent) relays() []fleet.Assignment {
 	// user etcd would refuse it.
 	has := map[string]string{}
 	maps.Copy(has, a.cfg.RelayFlags)
-	if !a.relay.outdated.Load() {
-		has[holdsClusterEndpoints] = "yes"
-	}
+	has[holdsClusterEndpoints] = "yes"
 	if ids := a.self.EncryptionKeys; len(ids) > 0 {
 		has["keys"] = strings.Join(ids, ",")
 	}
@@ -44,39 +39,9 @@ func (a *Agent) relays() []fleet.Assignment {
 	return []fleet.Assignment{{Node: relayName, Goal: fleet.Run, Generation: 1, Engine: a.engines.OwnVersion, Relay: true, Parameters: has}}
 }
 
-// holdsClusterEndpoints marks the assignment of a relay that knows the endpoints of clusters in cluster mode.
+// holdsClusterEndpoints marks the assignment of a relay that knows the endpoints of clusters in cluster mode. All
+// supported ones do, but without the mark, an upgrade of the agent would restart its relay.
 const holdsClusterEndpoints = "cluster-endpoints"
-
-// hasOutdatedRelay reports whether an older agent has left a relay running.
-func (c *core) hasOutdatedRelay() bool {
-	n := c.nodes[relayName]
-	return n != nil && n.launched != nil && n.launched.Parameters[holdsClusterEndpoints] == ""
-}
-
-// upgradeRelay restarts the relay of an older agent when the first cluster endpoint appears.
-func (a *Agent) upgradeRelay(ctx context.Context) {
-	watching, stop := context.WithCancel(ctx)
-	defer stop()
-	for a.relay.outdated.Load() {
-		// The relay itself logs endpoints that cannot be read.
-		_ = a.fleet.WatchEndpoints(watching, func(all []fleet.Endpoint) {
-			if !slices.ContainsFunc(all, func(e fleet.Endpoint) bool { return e.ClusterPort != 0 }) {
-				return
-			}
-			a.log.Info("restarting the relay, whose version cannot hold a cluster endpoint")
-			a.relay.outdated.Store(false)
-			a.keeper.post(ctx, func(time.Time) {
-				for _, relay := range a.relays() {
-					a.keeper.core.node(relayName).assigned = &relay
-				}
-			})
-			stop()
-		})
-		if backoff.Sleep(watching, corruptRetry) != nil {
-			return
-		}
-	}
-}
 
 // endpointPorts are those that are told of the host; none while nobody holds them.
 func (a *Agent) endpointPorts() (first, last int) {
@@ -88,9 +53,8 @@ func (a *Agent) endpointPorts() (first, last int) {
 
 // relayState is whether the relay serves.
 type relayState struct {
-	outdated atomic.Bool // it cannot hold cluster endpoints, and there has been none
-	serves   atomic.Bool
-	began    chan struct{} // capacity 1: it serves now, and did not before
+	serves atomic.Bool
+	began  chan struct{} // capacity 1: it serves now, and did not before
 }
 
 // note looks how the relay fares, and returns the others: it is not assigned, and is no node.

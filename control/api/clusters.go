@@ -30,11 +30,9 @@ func (a *API) clusters() *endpoint[spec.Cluster, spec.Cluster, spec.Cluster] {
 		if was == nil && slices.Contains(a.reserved, c.Name) {
 			return *c, spec.Problems{{Path: "name", Message: "belongs to a cluster that this control plane does not manage: choose another name"}}
 		}
-		if err := a.settleMode(r.Context(), was, c); err != nil {
-			return *c, err
-		}
-		if err := a.settleProtection(r.Context(), was, c); err != nil {
-			return *c, err
+		settleMode(was, c)
+		if !c.Protected() {
+			c.DeletionProtection = nil // "off" has one stored form
 		}
 		if err := a.settleMirror(r, was, c); err != nil {
 			return *c, err

@@ -13,7 +13,6 @@ import (
 	"github.com/redoubtdb/redoubt/control/spec"
 	"github.com/redoubtdb/redoubt/control/wire"
 	"github.com/redoubtdb/redoubt/internal/base/printable"
-	"github.com/redoubtdb/redoubt/node/observer"
 )
 
 // dataRoutes return the data in clusters, regardless of their ACLs. Every request is audited.
@@ -135,8 +134,6 @@ func browseError(err error) error {
 		return &refusal{status: http.StatusGone, kind: wire.ProblemGone, title: "Stale cursor", detail: err.Error()}
 	case errors.Is(err, live.ErrNoLog):
 		return wrongPhase(err.Error())
-	case errors.Is(err, observer.ErrTooOld):
-		return wrongPhase("a node is too old for this request: upgrade the cluster's engine first")
 	}
 	return busy("cannot read from the cluster's primary: %v", err)
 }

@@ -6,24 +6,11 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"net/http"
 	"slices"
-	"strings"
 
-	"github.com/redoubtdb/redoubt/control/reconcile"
 	"github.com/redoubtdb/redoubt/control/spec"
 	"github.com/redoubtdb/redoubt/control/store"
 )
-
-const plainForOldClient = "the cluster's snapshots are not encrypted, because this client is too old to ask for the default: " +
-	"set encrypt_snapshots to encrypt them"
-
-// omitsFalse reports whether the request is from a released provider or command line that leaves out encrypt_snapshots
-// when it is false. Later ones always send the field, as null for the default.
-func (r *request) omitsFalse() bool {
-	product, _, _ := strings.Cut(r.UserAgent(), "/")
-	return r.given[spec.FieldEncryptSnapshots] == nil && (product == "terraform-provider-redoubt" || product == "redoubt")
-}
 
 // giveDefaultKey gives the installation's key to a new cluster that names none.
 func (a *API) giveDefaultKey(r *request, was, c *spec.Cluster) error {
@@ -45,42 +32,19 @@ func (a *API) giveDefaultKey(r *request, was, c *spec.Cluster) error {
 // settleDefaults completes a cluster whose key is settled. was is nil for a new one.
 func (a *API) settleDefaults(r *request, was, c *spec.Cluster) error {
 	if was == nil {
-		if err := a.giveDefaults(r, c); err != nil {
-			return err
-		}
-		was = new(spec.Cluster)
-	} else {
-		c.DefaultsVersion, c.Inherit = cmp.Or(c.DefaultsVersion, was.DefaultsVersion), was.Inherit
-		if was.DefaultsVersion >= spec.DefaultsV2 && !r.given.has(spec.FieldEncryptSnapshots) && !r.omitsFalse() {
-			c.EncryptSnapshots = was.EncryptSnapshots // the body that has created a cluster must not end its encryption
-		}
-		encryptSnapshotsWithFirstKey(r, was, c)
+		return a.giveDefaults(r, c)
 	}
-	if c.DefaultsVersion == was.DefaultsVersion && len(c.Inherit) == len(was.Inherit) {
+	c.DefaultsVersion, c.Inherit = cmp.Or(c.DefaultsVersion, was.DefaultsVersion), was.Inherit
+	if r.given.has(spec.FieldEncryptSnapshots) {
 		return nil
 	}
-	old, err := reconcile.TooOldForDefaults(r.Context(), a.etcd)
-	if err != nil || len(old) == 0 {
-		return err
+	if was.DefaultsVersion >= spec.DefaultsV2 {
+		c.EncryptSnapshots = was.EncryptSnapshots // the body that has created a cluster must not end its encryption
 	}
-	if c.DefaultsVersion == was.DefaultsVersion {
-		c.Inherit = nil // the standby is created as those control planes would create it
-		return nil
+	if c.FirstKeyEncryptsSnapshots(was) {
+		c.EncryptSnapshots = true // as if it had been created with that key
 	}
-	return wrongPhase("some control planes are too old for defaults_version: first upgrade " + strings.Join(old, ", "))
-}
-
-// encryptSnapshotsWithFirstKey gives a cluster that gets its first key the default of one that is created with a key.
-func encryptSnapshotsWithFirstKey(r *request, was, c *spec.Cluster) {
-	if !c.FirstKeyEncryptsSnapshots(was) || r.given.has(spec.FieldEncryptSnapshots) {
-		return
-	}
-	// A released provider has planned false. A PATCH of any version omits only what the user has left open.
-	if r.Method == http.MethodPut && r.omitsFalse() {
-		r.warn(plainForOldClient)
-		return
-	}
-	c.EncryptSnapshots = true
+	return nil
 }
 
 // giveDefaults fills in what a new cluster's request has left open: from its source if it has one, and otherwise from
@@ -90,7 +54,7 @@ func (a *API) giveDefaults(r *request, c *spec.Cluster) error {
 	if c.DefaultsVersion == 0 {
 		open = append(open, spec.FieldDefaultsVersion)
 	}
-	if !r.given.has(spec.FieldEncryptSnapshots) && !r.omitsFalse() {
+	if !r.given.has(spec.FieldEncryptSnapshots) {
 		open = append(open, spec.FieldEncryptSnapshots)
 	}
 	for _, field := range []string{spec.FieldNodeMemory, spec.FieldClusterMode} {
@@ -99,9 +63,8 @@ func (a *API) giveDefaults(r *request, c *spec.Cluster) error {
 		}
 	}
 	if c.Standby { // its source is known once the mirror has arrived
-		endpoint, err := a.inheritedEndpoint(r, c)
-		c.Inherit = append(open, endpoint...)
-		return err
+		c.Inherit = append(open, inheritedEndpoint(c)...)
+		return nil
 	}
 	c.Inherit = nil
 	source, _, err := a.sourceOf(r.Context(), c)
@@ -116,9 +79,7 @@ func (a *API) giveDefaults(r *request, c *spec.Cluster) error {
 	if h.EncryptSnapshots = h.DefaultsVersion >= spec.DefaultsV2; source != nil {
 		h = source.Heritage()
 	}
-	if c.Take(h, open); r.omitsFalse() && h.EncryptSnapshots && c.KMSKeyARN != "" && !c.EncryptSnapshots {
-		r.warn(plainForOldClient)
-	}
+	c.Take(h, open)
 	return nil
 }
 

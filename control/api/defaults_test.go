@@ -12,63 +12,53 @@ import (
 )
 
 func TestDefaultsOfClusters(t *testing.T) {
-	const provider, rest = "terraform-provider-redoubt/devel terraform/1.11.0", `"node_memory":"64MiB","acl_name":"open-access"}`
+	const rest = `"node_memory":"64MiB","acl_name":"open-access"}`
 	a := apitest.StartWith(t, api.Access{DefaultKMSKeyARN: "file:/key", DefaultsVersion: spec.DefaultsV2})
-	expect := func(want, agent, request string) (warning string) {
+	expect := func(want, request string) {
 		t.Helper()
 		parts := strings.SplitN(request, " ", 3)
-		w := a.Do(t, apitest.Request{Method: parts[0], Path: "/v1/" + parts[1], Body: parts[2] + "," + rest, Token: a.Tokens[wire.Admin], Header: map[string]string{"User-Agent": agent}})
+		w := a.Do(t, apitest.Request{Method: parts[0], Path: "/v1/" + parts[1], Body: parts[2] + "," + rest, Token: a.Tokens[wire.Admin]})
 		got := fmt.Sprint(w.Code)
 		if w.Code < 300 {
 			c := parsed[wire.Resource[spec.Cluster]](t, w.Body.String()).Spec
 			got = fmt.Sprint(c.DefaultsVersion, c.EncryptSnapshots)
 		}
 		if got != want {
-			t.Errorf("%s by %q: got %s, want %s: %s", request, agent, got, want, w.Body)
+			t.Errorf("%s: got %s, want %s: %s", request, got, want, w.Body)
 		}
-		return w.Header().Get(wire.WarningHeader)
 	}
-	expect("2 true", "curl/8", `POST clusters {"name":"new"`)
-	expect("2 true", provider, `POST clusters {"name":"null","encrypt_snapshots":null`)
-	expect("2 false", "", `POST clusters {"name":"plain","encrypt_snapshots":false`)
-	expect("1 false", "", `POST clusters {"name":"first","defaults_version":1`)
-	expect("422", "", `POST clusters {"name":"later","defaults_version":3`)
-	if warning := expect("2 false", provider, `POST clusters {"name":"released"`); !strings.Contains(warning, "not encrypted") {
-		t.Errorf("the released provider's warning: %q", warning)
-	}
+	expect("2 true", `POST clusters {"name":"new"`)
+	expect("2 true", `POST clusters {"name":"null","encrypt_snapshots":null`)
+	expect("2 false", `POST clusters {"name":"plain","encrypt_snapshots":false`)
+	expect("1 false", `POST clusters {"name":"first","defaults_version":1`)
+	expect("422", `POST clusters {"name":"later","defaults_version":3`)
 	for source, want := range map[string]string{"new": "2 true", "plain": "2 false", "first": "1 false"} {
 		caller{t, a, a.Tokens[wire.Admin]}.do(201, fmt.Sprintf(`POST snapshots {"name":%q,"cluster_name":%[1]q}`, source))
-		expect(want, "", fmt.Sprintf(`POST clusters {"name":"%s-past","restore_from":%[1]q`, source))
-		expect(want, "", fmt.Sprintf(`POST clusters {"name":"%s-copy","snapshot_name":%[1]q`, source))
+		expect(want, fmt.Sprintf(`POST clusters {"name":"%s-past","restore_from":%[1]q`, source))
+		expect(want, fmt.Sprintf(`POST clusters {"name":"%s-copy","snapshot_name":%[1]q`, source))
 	}
-	expect("2 true", "curl/8", `PUT clusters/new {"version":1,"kms_key_arn":"file:/key"`)
-	expect("2 true", "redoubt/devel", `PATCH clusters/new {"version":1`)
-	expect("2 false", provider, `PUT clusters/new {"version":1,"kms_key_arn":"file:/key"`)
+	expect("2 true", `PUT clusters/new {"version":1,"kms_key_arn":"file:/key"`)
+	expect("2 true", `PATCH clusters/new {"version":1`)
+	expect("2 false", `PUT clusters/new {"version":1,"kms_key_arn":"file:/key","encrypt_snapshots":false`)
 
 	a = apitest.StartWith(t, api.Access{DefaultKMSKeyARN: "file:/key"})
-	expect("0 false", "", `POST clusters {"name":"old"`)
-	expect("2 false", "", `PATCH clusters/old {"version":1,"defaults_version":2`)
-	if _, err := a.Etcd.Put(t.Context(), "/redoubt-control/leader/1", "older"); err != nil {
-		t.Fatal(err)
-	}
-	expect("409", "", `POST clusters {"name":"early","defaults_version":2`)
-	expect("0 false", "", `POST clusters {"name":"early"`)
+	expect("0 false", `POST clusters {"name":"old"`)
+	expect("2 false", `PATCH clusters/old {"version":1,"defaults_version":2`)
 
 	a = apitest.StartWith(t, api.Access{DefaultsVersion: spec.DefaultsV2})
-	expect("2 false", "", `POST clusters {"name":"keyless"`)
-	expect("2 false", "", `PATCH clusters/keyless {"version":1,"description":"still"`)
+	expect("2 false", `POST clusters {"name":"keyless"`)
+	expect("2 false", `PATCH clusters/keyless {"version":1,"description":"still"`)
 
-	for i, c := range []struct{ version, agent, method, fields, want string }{
-		{"2", "redoubt/devel", "PATCH", "", "2 true"},
-		{"2", "curl/8", "PUT", "", "2 true"},
-		{"2", "redoubt/devel", "PATCH", `,"encrypt_snapshots":false`, "2 false"},
-		{"2", provider, "PUT", "", "2 false"},
-		{"1", "redoubt/devel", "PATCH", "", "1 false"},
+	for i, c := range []struct{ version, method, fields, want string }{
+		{"2", "PATCH", "", "2 true"},
+		{"2", "PUT", "", "2 true"},
+		{"2", "PATCH", `,"encrypt_snapshots":false`, "2 false"},
+		{"1", "PATCH", "", "1 false"},
 	} {
-		expect(c.version+" false", "", fmt.Sprintf(`POST clusters {"name":"added%d","defaults_version":%s`, i, c.version))
-		expect(c.want, c.agent, fmt.Sprintf(`%s clusters/added%d {"version":1,"kms_key_arn":"file:/key"%s`, c.method, i, c.fields))
+		expect(c.version+" false", fmt.Sprintf(`POST clusters {"name":"added%d","defaults_version":%s`, i, c.version))
+		expect(c.want, fmt.Sprintf(`%s clusters/added%d {"version":1,"kms_key_arn":"file:/key"%s`, c.method, i, c.fields))
 	}
-	expect("2 false", "", `PATCH clusters/added2 {"version":2,"kms_key_arn":"file:/second"`)
+	expect("2 false", `PATCH clusters/added2 {"version":2,"kms_key_arn":"file:/second"`)
 }
 
 func TestFoundingGivesItsDefaultsAndTheControlPlanesKey(t *testing.T) {

@@ -5,9 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/http"
-	"strings"
 
-	"github.com/redoubtdb/redoubt/control/reconcile"
 	"github.com/redoubtdb/redoubt/control/spec"
 	"github.com/redoubtdb/redoubt/internal/etcd/userrules"
 )
@@ -19,7 +17,7 @@ const defaultUserKey = "users/" + spec.DefaultUser
 func (a *API) settleDefaultUser(r *request, was, c *spec.Cluster) error {
 	name := c.DefaultUserName()
 	if name == "" {
-		c.DefaultUser = nil // so that a client can send the spec back to an older control plane
+		c.DefaultUser = nil // "none" has one stored form
 	}
 	chosen := name != "" && (was == nil || name != was.DefaultUserName()) || was != nil && r.patchesDefaultUser()
 	if !chosen && (was == nil || was.EngineVersion == c.EngineVersion) {
@@ -74,9 +72,6 @@ func (a *API) defaultUserObstacle(ctx context.Context, c *spec.Cluster, users us
 	if why := users.CheckAlias(c.DefaultUserName()); why != nil {
 		return why.Error(), nil
 	}
-	if old, err := reconcile.TooOldForDefaultUser(ctx, a.etcd); err != nil || len(old) > 0 {
-		return "some control planes are too old for it: first upgrade " + strings.Join(old, ", "), err
-	}
 	var status spec.ClusterStatus
 	if now, err := a.store.Clusters.Get(ctx, c.Name); err == nil {
 		_ = json.Unmarshal(now.Status, &status) // a new cluster has none
@@ -85,7 +80,7 @@ func (a *API) defaultUserObstacle(ctx context.Context, c *spec.Cluster, users us
 	}
 	hosts, err := a.hosts.Hosts(ctx)
 	if old := spec.EngineWithoutDefaultUser(c.EngineVersion, status, hosts); old != "" {
-		return "engine " + old + " or its hosts' agents are too old for it: first upgrade the agents and all of the cluster's nodes", err
+		return "engine " + old + " is too old for it: first upgrade all of the cluster's nodes", err
 	}
 	return "", err
 }

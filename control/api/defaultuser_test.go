@@ -47,7 +47,7 @@ func TestDefaultUser(t *testing.T) {
 	}
 	says(200, `"default_user":"app"`, `PUT clusters/shop {"version":1,"node_memory":"1GiB","acl_name":"apps","description":"by an older provider"}`)
 	if got := admin.do(200, `PATCH clusters/shop {"version":2,"default_user":""}`); strings.Contains(got, "default_user") {
-		t.Errorf("an older control plane would reject %s", got)
+		t.Errorf("the field stays in %s", got)
 	}
 	says(200, "can log in as user app by password alone", plan+`{"default_user":"app"}`)
 
@@ -81,6 +81,4 @@ func TestDefaultUser(t *testing.T) {
 		t.Fatal(err)
 	}
 	says(422, "engine 1.0.0", plan+`{"default_user":"app"}`)
-	put("/redoubt-control/leader/1", "older")
-	says(422, "first upgrade older", plan+`{"default_user":"app"}`)
 }

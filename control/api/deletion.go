@@ -15,22 +15,6 @@ import (
 	"github.com/redoubtdb/redoubt/control/wire"
 )
 
-// settleProtection refuses to turn deletion protection on while an older control plane runs. was is nil for a new cluster.
-func (a *API) settleProtection(ctx context.Context, was, c *spec.Cluster) error {
-	if !c.Protected() {
-		c.DeletionProtection = nil // so that a client can send the spec back to an older control plane
-		return nil
-	}
-	if was != nil && was.Protected() {
-		return nil
-	}
-	old, err := reconcile.TooOldToProtect(ctx, a.etcd)
-	if err != nil || len(old) == 0 {
-		return err
-	}
-	return wrongPhase("some control planes are too old for deletion_protection: first upgrade " + strings.Join(old, ", "))
-}
-
 // settleDeletion completes the options of a cluster's deletion.
 func (a *API) settleDeletion(r *request, name string, d wire.DeleteCluster, o *store.DeleteOptions) error {
 	o.FinalSnapshotName, o.SkipFinalSnapshot = d.FinalSnapshotName, d.SkipFinalSnapshot

@@ -29,14 +29,9 @@ func TestDeletionProtection(t *testing.T) {
 	}
 	admin.do(404, "GET snapshots/last")
 
-	if _, err := a.Etcd.Put(t.Context(), "/redoubt-control/leader/1", "older"); err != nil {
-		t.Fatal(err)
-	}
 	if got := admin.do(200, "PUT clusters/shop "+smallCluster("shop", `,"version":3,"deletion_protection":false`)); strings.Contains(got, "deletion_protection") {
-		t.Errorf("the older control plane would reject %s", got)
+		t.Errorf("the field stays in %s", got)
 	}
-	admin.do(409, `PATCH clusters/shop {"version":4,"deletion_protection":true}`)
-	admin.do(409, "POST clusters "+smallCluster("bank", `,"deletion_protection":true`))
 	admin.do(202, "DELETE clusters/shop")
 }
 

@@ -41,16 +41,6 @@ func TestImportRequests(t *testing.T) {
 	if left, err := admin.a.Etcd.Get(t.Context(), "/redoubt-control/imports/", clientv3.WithPrefix()); err != nil || left.Count != 0 {
 		t.Errorf("a deleted cluster's import is kept: %v", err)
 	}
-
-	// As the last version campaigns.
-	for key, value := range map[string]string{"leader/1": "veteran", "restorers/1": ""} {
-		if _, err := admin.a.Etcd.Put(t.Context(), "/redoubt-control/"+key, value); err != nil {
-			t.Fatal(err)
-		}
-	}
-	if got := admin.do(409, "POST clusters/bank/start-import "+body); !strings.Contains(got, "upgrade veteran") {
-		t.Errorf("beside an old control plane: %s", got)
-	}
 }
 
 func TestImportThatIsOverShowsADirectOne(t *testing.T) {

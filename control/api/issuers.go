@@ -10,7 +10,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/redoubtdb/redoubt/control/reconcile"
 	"github.com/redoubtdb/redoubt/control/spec"
 	"github.com/redoubtdb/redoubt/control/store"
 	"github.com/redoubtdb/redoubt/control/wire"
@@ -43,9 +42,6 @@ func (a *API) tryIssuer(r *request, was, in *spec.Issuer) (spec.Issuer, error) {
 	next.Default()
 	if len(next.Validate()) > 0 {
 		return next, nil // the store reports that
-	}
-	if err := a.checkControlPlanesForTokens(r.Context()); err != nil {
-		return next, err
 	}
 
 	if was != nil && was.URL != next.URL {
@@ -83,15 +79,6 @@ func (a *API) warnOfInheritedUsers(r *request, issuer spec.Issuer) error {
 		}
 	}
 	return err
-}
-
-// checkControlPlanesForTokens fails while an older control plane could be elected. It would lock the users out.
-func (a *API) checkControlPlanesForTokens(ctx context.Context) error {
-	old, err := reconcile.TooOldForTokenLogins(ctx, a.etcd)
-	if err != nil || len(old) == 0 {
-		return err
-	}
-	return wrongPhase("some control planes are too old for logins with tokens: first upgrade " + strings.Join(old, ", "))
 }
 
 func (a *API) issuerStatus(ctx context.Context, _ *reach) (func(*wire.Resource[spec.Issuer]) any, error) {
@@ -139,7 +126,7 @@ func (a *API) checkTokenUser(ctx context.Context, was, u *spec.User) error {
 	if err := idtoken.CheckOwnAudience(u.Audience, issuer.Spec.URL); err != nil {
 		return spec.Problems{{Path: "audience", Message: err.Error()}}
 	}
-	return a.checkControlPlanesForTokens(ctx)
+	return nil
 }
 
 func sameTokens(a, b *spec.User) bool {

@@ -114,9 +114,6 @@ func TestUsersWithTokens(t *testing.T) {
 	}
 	shop.answers(200, `"password_count":0`, `PATCH users/shop-app {"version":2,"authentication":"oidc",`+tokens+`}`)
 
-	admin.putKey("/redoubt-control/leader/1", "older")
-	shop.answers(409, "first upgrade older", `PATCH users/shop-app {"version":3,"subject":"other"}`)
-	admin.answers(409, "first upgrade older", fmt.Sprintf(`POST issuers {"name":"second","url":%q,"keys":%q}`, issuer.URL, issuer.Keys()))
 	shop.do(200, `PATCH users/shop-app {"version":3,"access_string":"off"}`)
 }
 

@@ -3,11 +3,9 @@ package api
 import (
 	"context"
 	"fmt"
-	"strings"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
-	"github.com/redoubtdb/redoubt/control/reconcile"
 	"github.com/redoubtdb/redoubt/control/spec"
 )
 
@@ -30,11 +28,6 @@ func (a *API) settleMirror(r *request, was, c *spec.Cluster) error {
 	}
 	if err := a.regions.CheckStore(c.MirrorStore); c.Mirrored() && err != nil {
 		return spec.Problems{{Path: "mirror_store", Message: err.Error()}}
-	}
-	if old, err := reconcile.TooOldToMirror(r.Context(), a.etcd); err != nil {
-		return err
-	} else if len(old) > 0 {
-		return wrongPhase("some control planes are too old for mirrors: first upgrade " + strings.Join(old, ", "))
 	}
 	if !was.Mirrored() {
 		return nil

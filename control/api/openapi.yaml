@@ -94,7 +94,6 @@ info:
       applying it, such a request starts a new operation, which finishes when the cluster has, or fails with the reason.
     - **Dry runs.** A resource's `plan-update` and `plan-delete` routes take the body of its PATCH or DELETE, in which the version is optional.
       They return the same refusal, or else what restarts, closes or is lost. They change nothing, and are audited only if denied.
-      An older control plane answers 404.
     - **Idempotency.** A POST that creates a resource accepts an `Idempotency-Key` header. The CLI and the Terraform provider send one.
     - **Durability.** With `redoubt control --backup-state`, the response to a change waits up to 5 seconds for the copy in the bucket.
       If that fails, the change still applies, and the response has a `Redoubt-Warning` header.
@@ -164,10 +163,6 @@ paths:
         - Keys that have expired by the time of the restore are omitted.
         - Log cleanup and deletion of the source's data wait until the data has been copied. Once a cluster is deleted its log
           is gone, and only its snapshots can be restored.
-        - A restore is rejected while any running control plane is too old to know the `restore_` fields.
-
-        Upgrade all control planes before you set `kms_key_arn`, `encrypt_snapshots` or `ca_generation`: an older one drops
-        unknown fields when it writes the cluster.
       parameters: [{$ref: "#/components/parameters/idempotencyKey"}]
       requestBody: {required: true, content: {application/json: {schema: {$ref: "#/components/schemas/Cluster"}}}}
       responses:
@@ -564,7 +559,6 @@ paths:
           user in the cluster. It must be able to reach the sources, and may buffer their data in `--temp-dir`.
         - All sources share one set of credentials. `password` and `client_key` never appear in responses, events or logs. They are
           stored in etcd until the import ends, encrypted with the control plane's `--encryption-key` if it has one.
-        - All control planes and the cluster's nodes must run a version that supports imports.
       requestBody: {required: true, content: {application/json: {schema: {$ref: "#/components/schemas/NewImport"}}}}
       responses:
         "202": {description: The import, content: {application/json: {schema: {$ref: "#/components/schemas/Import"}}}}
@@ -716,8 +710,7 @@ paths:
         The control plane leader writes the keys, regardless of the cluster's ACL, and skips those that were written after the plan
         was made. It continues through failovers, and a new leader resumes it. The log records the caller's token as the user.
 
-        Sending the same `basis` again resumes a stopped restore, and otherwise changes nothing. All control planes and the
-        cluster's nodes must run a version that supports live restores.
+        Sending the same `basis` again resumes a stopped restore, and otherwise changes nothing.
       requestBody: {required: true, content: {application/json: {schema: {$ref: "#/components/schemas/StartRestore"}}}}
       responses:
         "202": {description: The restore, content: {application/json: {schema: {$ref: "#/components/schemas/Restore"}}}}
@@ -1092,7 +1085,7 @@ components:
         acl_name: {type: string, description: "The cluster's ACL. `open-access` allows all clients without a password"}
         parameter_group_name: {type: string, default: default}
         tls_enabled: {type: boolean, default: true}
-        cluster_mode: {type: string, enum: [disabled, enabled], description: "`enabled` serves cluster clients instead of standalone and Sentinel clients. It can be enabled in place, but not disabled. Unchanged if omitted; a new cluster defaults to `enabled` if it has more than one shard. Enabling it or resharding gets 409 while an older control plane runs"}
+        cluster_mode: {type: string, enum: [disabled, enabled], description: "`enabled` serves cluster clients instead of standalone and Sentinel clients. It can be enabled in place, but not disabled. Unchanged if omitted; a new cluster defaults to `enabled` if it has more than one shard"}
         snapshot_retention_limit: {type: integer, minimum: 0, maximum: 35, default: 0, description: "Days to retain automatic snapshots; 0 disables them"}
         snapshot_window: {type: string, description: "Daily window in UTC, such as `05:00-09:00`, of at least 60 minutes. Defaults to one hour at night"}
         maintenance_window: {type: string, description: "Weekly window in UTC, such as `sun:23:00-mon:01:30`, of at least 60 minutes. It is stored, but nothing waits for it. Choosing one returns a warning unless `upgrade_policy` is `pinned`, which prevents automatic upgrades. Defaults to one hour at night"}
@@ -1107,17 +1100,17 @@ components:
         restore_at: {type: string, default: now, description: "The time to restore to, absolute (`2026-12-18T14:31:59Z`; UTC if it has no zone) or relative (`-10m`). Stored as an absolute UTC time when the cluster is created"}
         restore_at_seq: {type: integer, minimum: 1, description: "Instead of `restore_at`: the sequence number of the last log entry to restore. Rejected for a sharded source, where each shard has its own log"}
         kms_key_arn: {type: string, description: "Master key for encrypting the log: the ARN of an AWS KMS key (not an alias), or `file:PATH` of a key file on every host and control plane. It can be added or changed later, but not removed. Unchanged if omitted; a new cluster defaults to the control plane's `--default-kms-key-arn`"}
-        encrypt_snapshots: {type: boolean, description: "Also encrypt snapshots with that key; they are then no longer plain RDB files. A new cluster with a key defaults to its source's value, or else to true from `defaults_version` 2. From that version, an update that adds the first key defaults to true too. With version 1, PUT leaves it unchanged only if `kms_key_arn` is omitted too. From older providers and command lines, known by their `User-Agent`, an omission means false"}
-        defaults_version: {type: integer, minimum: 1, maximum: 2, description: "Absent means 1. Version 2 sets aside up to 100 MiB of `node_memory` for the program, and turns on `follow-etcd-leader` for a standalone cluster whose hosts have a core for it. A new cluster defaults to its source's version, or else to the control plane's `--defaults-version`. Unchanged if omitted. A change restarts the nodes one at a time, and gets 409 while an older control plane runs"}
+        encrypt_snapshots: {type: boolean, description: "Also encrypt snapshots with that key; they are then no longer plain RDB files. A new cluster with a key defaults to its source's value, or else to true from `defaults_version` 2. From that version, an update that adds the first key defaults to true too. With version 1, PUT leaves it unchanged only if `kms_key_arn` is omitted too"}
+        defaults_version: {type: integer, minimum: 1, maximum: 2, description: "Absent means 1. Version 2 sets aside up to 100 MiB of `node_memory` for the program, and turns on `follow-etcd-leader` for a standalone cluster whose hosts have a core for it. A new cluster defaults to its source's version, or else to the control plane's `--defaults-version`. Unchanged if omitted. A change restarts the nodes one at a time"}
         inherit: {type: array, items: {type: string}, description: "The fields that a standby takes from the primary region when it is created. That request may list `node_memory`, which is then only raised, `cluster_mode` and `tls_enabled`"}
         endpoint_ports: {type: array, items: {type: integer}, description: "Moves the endpoint to these ports, whatever `port` says: for the primary, for readers, and for Sentinel clients. That closes its connections. Ports left off the end stay, and cluster mode uses only the first. A new standby defaults to its source's, if they are free. Unchanged if omitted"}
         restarted_at: {type: string, description: "Set it to the current time (RFC 3339) for a rolling restart, as `redoubt cluster restart` does. Unchanged if omitted."}
         ca_generation: {type: integer, minimum: 0, default: 0, description: "Increase it to rotate the cluster's certificate authority, as `redoubt cluster rotate-ca` does. It cannot decrease. Unchanged if omitted"}
         mirror_store: {type: string, description: "The other region's store, by its name in the control plane's `--mirror-store`. `none` stops the mirror. Unchanged if omitted. A change needs a token without a scope, and is rejected while the cluster is paired"}
         mirror_retention: {type: string, description: "How far back the mirror can be restored, such as `7d`. Unchanged if omitted. A change needs a token without a scope"}
-        parameters: {type: object, additionalProperties: {type: string}, description: "Parameters that override the group's, and tuning such as `segment-age`. Unchanged if omitted. If a new cluster with `snapshot_name` or `restore_from` omits them, it inherits the source's, including those of the source's group unless it names a group other than `default`. A PUT replaces all of them, and in a PATCH null removes one. Setting one gets 409 while an older control plane runs"}
-        default_user: {type: string, description: "The user that `AUTH` with only a password, and any login as `default`, means. Unchanged if omitted, and an empty string removes it. Setting it gets 422 unless the user is in the ACL, is on and has a password, and while the ACL has `default` or a node or control plane is older. For a standby or a new, restored cluster, that is only a warning"}
-        deletion_protection: {type: boolean, description: "Refuse to delete the cluster. Absent means false. Unchanged if omitted. Turning it on gets 409 while an older control plane runs"}
+        parameters: {type: object, additionalProperties: {type: string}, description: "Parameters that override the group's, and tuning such as `segment-age`. Unchanged if omitted. If a new cluster with `snapshot_name` or `restore_from` omits them, it inherits the source's, including those of the source's group unless it names a group other than `default`. A PUT replaces all of them, and in a PATCH null removes one"}
+        default_user: {type: string, description: "The user that `AUTH` with only a password, and any login as `default`, means. Unchanged if omitted, and an empty string removes it. Setting it gets 422 unless the user is in the ACL, is on and has a password, and while the ACL has `default` or a node is too old for it. For a standby or a new, restored cluster, that is only a warning"}
+        deletion_protection: {type: boolean, description: "Refuse to delete the cluster. Absent means false. Unchanged if omitted"}
         drill: {type: boolean, description: "Begin with the latest data of `restore_from`, and keep following its users, parameters and CA. It cannot be changed"}
         standby: {type: boolean, description: "Create the standby of the cluster with this name in `mirror_store`, or with `none` from its mirror in this region alone. It cannot be changed; the status has the current role. Without it, a creation gets 422 if `mirror_store` holds the primary of a pair with this name"}
     ClusterStatus:
@@ -1126,7 +1119,7 @@ components:
         status: {type: string, enum: [creating, available, modifying, snapshotting, deleting, create-failed]}
         reason: {type: string, description: "Why the cluster differs from its spec; absent if it matches or is converging"}
         observed_version: {type: integer, description: "The newest version of the spec that has been fully applied"}
-        cluster_endpoint: {$ref: "#/components/schemas/Endpoint", description: "Routes to the current primary and survives failovers. If the nodes are too old for that, it is the primary's own address. In cluster mode, it is the address from which clients discover the nodes"}
+        cluster_endpoint: {$ref: "#/components/schemas/Endpoint", description: "Routes to the current primary and survives failovers. If the hosts cannot hold an endpoint, it is the primary's own address. In cluster mode, it is the address from which clients discover the nodes"}
         reader_endpoint: {$ref: "#/components/schemas/Endpoint", description: "Routes to a replica, or to the primary if there is none. Absent in cluster mode, like `primary_port` and `sentinel_port`"}
         endpoint_hosts: {type: array, items: {type: string}, description: "The addresses of all live hosts that serve the endpoints' ports. Absent with an `--endpoint-address`"}
         primary_port: {type: integer, description: "The port that routes to the primary on every host"}
@@ -1512,7 +1505,7 @@ components:
         name: {$ref: "#/components/schemas/Name"}
         family: {type: string, enum: [redoubt_redis7, memorydb_redis7, memorydb_valkey7], default: redoubt_redis7}
         description: {type: string, maxLength: 255}
-        parameters: {type: object, additionalProperties: {type: string}, description: "Settings by their redis.conf names, and Redoubt's own: `log-retention` (the point-in-time recovery window, such as `90m` or `7d`; default `24h`; `0` keeps the log after the two newest snapshots), `replica-fresh-reads` (`yes` makes replicas reply only once they have every acknowledged write; default `no`) and `replica-fresh-timeout` (milliseconds until such a read fails; default `2000`). Nodes that are too old for one of these log an error and keep running: their log is still retained, but their replicas may return stale data"}
+        parameters: {type: object, additionalProperties: {type: string}, description: "Settings by their redis.conf names, and Redoubt's own: `log-retention` (the point-in-time recovery window, such as `90m` or `7d`; default `24h`; `0` keeps the log after the two newest snapshots), `replica-fresh-reads` (`yes` makes replicas reply only once they have every acknowledged write; default `no`) and `replica-fresh-timeout` (milliseconds until such a read fails; default `2000`)"}
         tags: {$ref: "#/components/schemas/Tags"}
     Snapshot:
       type: object
@@ -1557,7 +1550,7 @@ components:
       type: object
       properties:
         final_snapshot_name: {type: string, description: "Name of a snapshot to create before the cluster is deleted, which does not expire. If omitted, the snapshot is `temporary`, and a repeated deletion keeps its earlier choice"}
-        default_final_snapshot: {type: boolean, description: "Has no effect. An older control plane creates a `temporary` snapshot only if this is set, and if it has `--final-snapshots`"}
+        default_final_snapshot: {type: boolean, description: "Has no effect. A control plane of release 880de4ed creates a `temporary` snapshot only if this is set, and if it has `--final-snapshots`"}
         skip_final_snapshot: {type: boolean, description: "Create no final snapshot, and cancel that of an earlier request. A snapshot that is already complete is kept"}
         generation: {type: integer, description: "If given, the deletion gets 409 unless this is still the cluster's region generation"}
     NewImport:
@@ -1632,7 +1625,7 @@ components:
         first_port: {type: integer}
         last_port: {type: integer}
         first_endpoint_port: {type: integer, description: "Start of the port range for cluster endpoints; absent if the host serves no endpoints"}
-        cpus: {type: integer, description: "Usable cores; absent for an older agent"}
+        cpus: {type: integer, description: "Usable cores"}
         last_endpoint_port: {type: integer}
         engines: {type: array, items: {type: string}, description: "Installed engine versions, oldest first"}
         cluster_engines: {type: array, items: {type: string}, description: "The engine versions with which the host can run cluster mode"}

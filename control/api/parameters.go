@@ -5,31 +5,19 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/redoubtdb/redoubt/control/fleet"
-	"github.com/redoubtdb/redoubt/control/reconcile"
 	"github.com/redoubtdb/redoubt/control/spec"
 )
 
-// settleParameters refuses a cluster's parameters if they would be lost, or keep a node from starting.
-// was is nil for a new cluster.
+// settleParameters refuses a cluster's parameters if they would keep a node from starting. was is nil for a new cluster.
 func (a *API) settleParameters(r *request, was, c *spec.Cluster) error {
 	if err := checkPatchedParameters(r, was, c); err != nil {
 		return err
 	}
-	var changed []string
 	for name, value := range c.Parameters {
 		if spec.CheckClusterParameter(name, value) != nil {
 			return nil // the store reports that
-		}
-		if was == nil || !sameEntry(was.Parameters, c.Parameters, name) {
-			changed = append(changed, name)
-		}
-	}
-	if len(changed) > 0 {
-		if err := a.checkParametersAreKnown(r.Context(), changed); err != nil {
-			return err
 		}
 	}
 	sameGroup := was != nil && was.ParameterGroupName == c.ParameterGroupName
@@ -63,25 +51,6 @@ func (r *request) keepsStartLimits(a, b map[string]string) bool {
 	return !slices.ContainsFunc([]string{"head-limit", "segment-size", databasesParameter}, func(name string) bool {
 		return !sameEntry(a, b, name) || slices.Contains(r.patchedParameters(), name)
 	})
-}
-
-// checkParametersAreKnown looks for older control planes, which would drop the parameters. An older agent would not
-// start a node whose parameter is also in its own file.
-func (a *API) checkParametersAreKnown(ctx context.Context, names []string) error {
-	old, err := reconcile.TooOldForParameters(ctx, a.etcd)
-	if len(old) > 0 {
-		return wrongPhase("some control planes are too old for a cluster's own parameters: first upgrade " + strings.Join(old, ", "))
-	}
-	if err != nil || !slices.ContainsFunc(names, spec.NeedsRestart) {
-		return err
-	}
-	hosts, err := a.hosts.Hosts(ctx)
-	for _, h := range hosts {
-		if !h.Tuning {
-			return wrongPhase("some agents are too old for a cluster's own startup parameters: first upgrade " + h.ID)
-		}
-	}
-	return err
 }
 
 // checkPatchedParameters refuses the removal of a misspelled name, which would leave the spec as it is.

@@ -37,7 +37,7 @@ func TestClusterParameters(t *testing.T) {
 	admin.do(201, "POST clusters "+smallCluster("shop", tuned+`,"parameters":{"segment-age":"1s"}`))
 	says(200, "segment-age", "PUT clusters/shop "+smallCluster("shop", tuned+`,"version":1,"description":"by an older provider"`))
 	if got := admin.do(200, "PUT clusters/shop "+smallCluster("shop", tuned+`,"version":2,"parameters":{}`)); strings.Contains(got, `"parameters"`) {
-		t.Errorf("an older control plane would reject %s", got)
+		t.Errorf("the field stays in %s", got)
 	}
 	patch(422, "cannot be set", `"audit-log":"off"`)
 	patch(422, "did you mean", `"segment-ag":null`)
@@ -45,12 +45,10 @@ func TestClusterParameters(t *testing.T) {
 	// Each layer is valid by itself.
 	patch(200, "", `"head-limit":"40mb"`)
 	says(422, "could not start", `PATCH parameter-groups/tuned {"version":1,"parameters":{"segment-size":"16mb"}}`)
-	a.Hosts.Set(fleet.Host{ID: "h1", Tuning: true, NodeSettings: map[string]string{"segment-size": "16mb"}})
+	a.Hosts.Set(fleet.Host{ID: "h1", NodeSettings: map[string]string{"segment-size": "16mb"}})
 	patch(422, "could not start", `"head-limit":"50mb"`)
 	patch(200, "", `"head-limit":null`)
 
-	a.Hosts.Set(fleet.Host{ID: "older"})
-	patch(409, "agents are too old", `"segment-age":"1s"`)
 	patch(200, "", `"timeout":"5"`)
 
 	const pair = `{"format":1,"number":9,"generation":3,"phase":%q,"region":"a","peer":"b"}`
@@ -63,7 +61,5 @@ func TestClusterParameters(t *testing.T) {
 	patch(503, "try again", `"maxclients":null`) // the reconciler has yet to record what is inherited
 	patch(200, "", `"maxclients":"99"`)
 
-	put("/redoubt-control/leader/1", "older")
-	patch(409, "control planes are too old", `"timeout":"6"`)
 	patch(200, "", `"timeout":null`)
 }

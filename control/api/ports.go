@@ -4,7 +4,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/redoubtdb/redoubt/control/fleet"
 	"github.com/redoubtdb/redoubt/control/reconcile"
@@ -19,11 +18,6 @@ func (a *API) settlePorts(r *request, was, c *spec.Cluster) error {
 	}
 	if len(c.EndpointPorts) == 0 || slices.ContainsFunc(c.Validate(), func(p spec.Problem) bool { return p.Path == spec.FieldEndpointPorts }) {
 		return nil // the store reports what is invalid
-	}
-	if old, err := reconcile.TooOldForEndpointPorts(r.Context(), a.etcd); err != nil {
-		return err
-	} else if len(old) > 0 {
-		return wrongPhase("some control planes are too old for endpoint_ports: first upgrade " + strings.Join(old, ", "))
 	}
 	all, err := fleet.Open(a.etcd, fleet.Options{}).Overview(r.Context())
 	if err != nil {
@@ -80,15 +74,9 @@ func portAdvice(c *spec.Cluster) string {
 }
 
 // inheritedEndpoint lists the fields of its endpoint that a new standby takes from its source.
-func (a *API) inheritedEndpoint(r *request, c *spec.Cluster) ([]string, error) {
-	if old, err := reconcile.TooOldForEndpointPorts(r.Context(), a.etcd); err != nil {
-		return nil, err
-	} else if len(old) > 0 {
-		r.warn("the standby may not get its source's ports, because these control planes are too old: " + strings.Join(old, ", "))
-		return nil, nil
-	}
+func inheritedEndpoint(c *spec.Cluster) []string {
 	if slices.Contains(c.Inherit, spec.FieldTLSEnabled) {
-		return []string{spec.FieldEndpointPorts, spec.FieldTLSEnabled}, nil
+		return []string{spec.FieldEndpointPorts, spec.FieldTLSEnabled}
 	}
-	return []string{spec.FieldEndpointPorts}, nil
+	return []string{spec.FieldEndpointPorts}
 }

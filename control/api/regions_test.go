@@ -51,11 +51,5 @@ func TestMirrorRequests(t *testing.T) {
 			t.Errorf("%s: %s, want %q", c.request, got, c.want)
 		}
 	}
-	if _, err := a.Etcd.Put(t.Context(), "/redoubt-control/leader/1", "veteran"); err != nil {
-		t.Fatal(err)
-	}
-	if got := admin.do(409, `PATCH clusters/shop {"version":3,"mirror_store":"west"}`); !strings.Contains(got, "upgrade veteran") {
-		t.Errorf("with an old control plane: %s", got)
-	}
 	shop.do(202, `DELETE clusters/shop {"generation":0}`)
 }

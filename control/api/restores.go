@@ -136,7 +136,7 @@ func restoreError(err error) error {
 		return refuse(http.StatusNotFound, wire.ProblemNotFound, "Not found")
 	case errors.Is(err, restore.ErrUnfinished):
 		return refuse(http.StatusConflict, wire.ProblemUnfinished, "Another restore is unfinished")
-	case errors.Is(err, restore.ErrTooOld), errors.Is(err, restore.ErrImporting), errors.Is(err, restore.ErrResharded), errors.Is(err, restores.ErrOldControlPlane):
+	case errors.Is(err, restore.ErrImporting), errors.Is(err, restore.ErrResharded):
 		return wrongPhase(err.Error())
 	case errors.Is(err, restorejob.ErrNoSpace):
 		return refuse(http.StatusRequestEntityTooLarge, wire.ProblemTooLarge, "Too large")

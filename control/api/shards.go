@@ -1,7 +1,6 @@
 package api
 
 import (
-	"context"
 	"encoding/json"
 	"fmt"
 	"net/http"
@@ -9,28 +8,18 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/redoubtdb/redoubt/control/reconcile"
 	"github.com/redoubtdb/redoubt/control/spec"
 	"github.com/redoubtdb/redoubt/control/wire"
 )
 
-// settleMode fills in the cluster mode, and refuses to enable it or to reshard while a control plane
-// without cluster mode may be elected. was is nil for a new cluster.
-func (a *API) settleMode(ctx context.Context, was, c *spec.Cluster) error {
+// settleMode fills in the cluster mode. was is nil for a new cluster.
+func settleMode(was, c *spec.Cluster) {
 	if was == nil {
 		was = &spec.Cluster{}
 	}
 	if c.ClusterMode == "" {
 		c.ClusterMode = spec.DefaultMode(was.ClusterMode, c.NumShards)
 	}
-	if c.ClusterMode != spec.ModeEnabled || c.ClusterMode == was.ClusterMode && c.NumShards == was.NumShards {
-		return nil
-	}
-	old, err := reconcile.TooOldToShard(ctx, a.etcd)
-	if err != nil || len(old) == 0 {
-		return err
-	}
-	return wrongPhase("some control planes are too old for cluster mode: first upgrade " + strings.Join(old, ", "))
 }
 
 // checkInheritedShards refuses a request for the stored num_shards while the cluster has another region's, because

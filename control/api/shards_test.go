@@ -32,14 +32,6 @@ func TestShardsAndClusterMode(t *testing.T) {
 	admin.says(201, `POST clusters {"name":"large","num_shards":2,"node_memory":"512GiB","acl_name":"open-access"}`)
 	admin.says(422, `PATCH clusters/large {"version":1,"num_shards":4}`, `"path":"num_shards"`)
 
-	for key, value := range map[string]string{"leader/1": "veteran", "restorers/1": "imports live-restores"} {
-		if _, err := admin.a.Etcd.Put(t.Context(), "/redoubt-control/"+key, value); err != nil {
-			t.Fatal(err)
-		}
-	}
-	admin.says(409, `POST clusters {"name":"new","num_shards":2,`+required+`}`, "upgrade veteran")
-	admin.says(409, `PATCH clusters/bank {"version":1,`+enabled+`}`, "upgrade veteran")
-	admin.says(409, `PATCH clusters/shop {"version":2,"num_shards":3}`, "upgrade veteran")
 	admin.says(200, `PATCH clusters/shop {"version":2,"description":"x"}`)
 	admin.says(201, `POST clusters {"name":"new",`+required+`}`, `"cluster_mode":"disabled"`)
 }

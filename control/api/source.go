@@ -4,10 +4,8 @@ import (
 	"context"
 	"errors"
 	"net/http"
-	"strings"
 	"time"
 
-	"github.com/redoubtdb/redoubt/control/reconcile"
 	"github.com/redoubtdb/redoubt/control/spec"
 	"github.com/redoubtdb/redoubt/control/store"
 	"github.com/redoubtdb/redoubt/control/wire"
@@ -61,7 +59,7 @@ func (a *API) settleSource(r *request, c *spec.Cluster) error {
 	if err != nil {
 		return err
 	}
-	if err := a.checkDrill(r.Context(), c, &source.Spec); err != nil {
+	if err := checkDrill(c, &source.Spec); err != nil {
 		return err
 	}
 	if c.KMSKeyARN == "" { // a copy is no less protected unless that is asked for
@@ -78,7 +76,7 @@ func (a *API) settleSource(r *request, c *spec.Cluster) error {
 }
 
 // checkDrill refuses a drill that would not get its source's logins.
-func (a *API) checkDrill(ctx context.Context, c, source *spec.Cluster) error {
+func checkDrill(c, source *spec.Cluster) error {
 	switch {
 	case !c.Drill:
 		return nil
@@ -87,11 +85,7 @@ func (a *API) checkDrill(ctx context.Context, c, source *spec.Cluster) error {
 	case c.ACLName != source.ACLName || c.ParameterGroupName != source.ParameterGroupName:
 		return spec.Problems{{Path: "drill", Message: "needs the acl_name and parameter_group_name of cluster " + source.Name}}
 	}
-	old, err := reconcile.TooOldForDrills(ctx, a.etcd)
-	if len(old) > 0 {
-		return wrongPhase("some control planes are too old for drills: first upgrade " + strings.Join(old, ", "))
-	}
-	return err
+	return nil
 }
 
 func noSource(c *spec.Cluster) spec.Problems {

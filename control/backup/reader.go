@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/redoubtdb/redoubt/control/reconcile"
 	"github.com/redoubtdb/redoubt/control/spec"
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/base/moment"
@@ -24,11 +23,6 @@ func NewReader(cfg Config) *Reader { return &Reader{New(cfg)} }
 
 // CheckMoment refuses with spec.Problems when the past that c asks for cannot be had.
 func (r *Reader) CheckMoment(ctx context.Context, c *spec.Cluster) error {
-	if older, err := reconcile.TooOldToRestore(ctx, r.w.cfg.Etcd); err != nil {
-		return err
-	} else if len(older) > 0 {
-		return refuse("restore_from", "control plane %q is too old to support this and would create an empty cluster: upgrade all control planes first", older[0])
-	}
 	store, _, err := r.w.on(ctx, c.RestoreFrom, live)
 	if err != nil {
 		return err

@@ -123,8 +123,6 @@ func TestLifeOfAShardedCluster(t *testing.T) {
 	n0.Kill()
 
 	must(t, b.Maintain(ctx, "shop", always, noProgress)) // the retention still needs shard 0
-	_, err = b.cli.Put(ctx, "/redoubt-control/restorers/test", "")
-	must(t, err)
 	reader, restore := backup.NewReader(b.config), &spec.Cluster{RestoreFrom: "shop", RestoreAt: early.Format(time.RFC3339Nano)}
 	must(t, reader.CheckMoment(ctx, restore))
 	must(t, b.InitializeClusterFrom(ctx, "early", 2, reconcile.Origin{Cluster: "shop", Encryption: encryption, At: early}, noProgress))

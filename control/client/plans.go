@@ -2,14 +2,10 @@ package client
 
 import (
 	"context"
-	"errors"
 	"net/http"
 
 	"github.com/redoubtdb/redoubt/control/wire"
 )
-
-// ErrNoDryRun is returned for a control plane that predates dry runs. It has changed nothing.
-var ErrNoDryRun = errors.New("this control plane is too old for a dry run")
 
 // PlanPatch is a dry run of Patch. A version of 0 means the current one.
 func (r *Resources[In, Out]) PlanPatch(ctx context.Context, name string, version int64, fields map[string]any) (*wire.Plan, error) {
@@ -30,9 +26,6 @@ func (c *Client) plan(ctx context.Context, k call) (*wire.Plan, error) {
 	k.method, k.idempotent = http.MethodPost, true
 	plan := new(wire.Plan)
 	err := c.do(ctx, k, plan)
-	if missing, ok := errors.AsType[*NotFoundError](err); ok && missing.isUnknownPath() {
-		return nil, ErrNoDryRun
-	}
 	if err != nil {
 		return nil, err
 	}

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"net/http"
 	"net/url"
-	"slices"
 	"strconv"
 	"uuid"
 
@@ -68,22 +67,6 @@ type Clusters struct {
 // DeleteWith is Delete with a choice of the final snapshot.
 func (r *Clusters) DeleteWith(ctx context.Context, name string, d wire.DeleteCluster) (*wire.Resource[spec.Cluster], error) {
 	return r.send(ctx, call{method: http.MethodDelete, path: []string{r.kind, name}, body: d})
-}
-
-// DeleteCompatibly is DeleteWith for a control plane of any version. tooOld reports one that knows neither
-// DefaultFinalSnapshot nor SkipFinalSnapshot, and has deleted the cluster without a final snapshot.
-func (r *Clusters) DeleteCompatibly(ctx context.Context, name string, d wire.DeleteCluster) (gone *wire.Resource[spec.Cluster], tooOld bool, err error) {
-	gone, err = r.DeleteWith(ctx, name, d)
-	invalid, ok := errors.AsType[*InvalidError](err)
-	// A current control plane refuses these fields too, if they contradict each other or a name.
-	tooOld = ok && d.FinalSnapshotName == "" && d.DefaultFinalSnapshot != d.SkipFinalSnapshot && slices.ContainsFunc(invalid.Fields, func(p spec.Problem) bool {
-		return p.Path == "default_final_snapshot" || p.Path == "skip_final_snapshot"
-	})
-	if !tooOld {
-		return gone, false, err
-	}
-	gone, err = r.DeleteWith(ctx, name, wire.DeleteCluster{Generation: d.Generation})
-	return gone, true, err
 }
 
 // CheckSource asks whether a new cluster of that name could begin with some data; an InvalidError

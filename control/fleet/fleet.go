@@ -49,13 +49,13 @@ type Assignment struct {
 	// Managed: who may log in, and settings, are what the control plane writes to the cluster's
 	// users/ and parameters/.
 	Managed bool `json:"managed,omitempty"`
-	// ClusterMode makes the node speak the cluster protocol. Only a host that reports ClusterEngines knows it.
+	// ClusterMode makes the node speak the cluster protocol.
 	ClusterMode bool `json:"cluster_mode,omitempty"`
 	// Relay: it is no node but what holds the host's endpoints. An agent assigns it to itself.
 	Relay bool `json:"relay,omitempty"`
 	// Etcd is the certificate and key that the node shows to etcd; nil: its agent's.
 	Etcd *TLS `json:"etcd,omitempty"`
-	// RestartedAt is the cluster's. A new value restarts the node, on a host that reports RollingRestarts.
+	// RestartedAt is the cluster's. A new value restarts the node.
 	RestartedAt string `json:"restarted_at,omitempty"`
 	// ExplicitStop promises that Generation never decreases, and that the node is stopped with Goal before the
 	// assignment is removed. If the agent sees otherwise, etcd has lost data, and the node keeps running.

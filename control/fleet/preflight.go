@@ -15,7 +15,7 @@ import (
 )
 
 var (
-	// ErrNoPreflights reports a host whose agent runs no preflights: it is older, down, or has only just started.
+	// ErrNoPreflights reports a host whose agent runs no preflights: it is down, or has only just started.
 	ErrNoPreflights = errors.New("its agent cannot run the check")
 	// ErrNoAnswer reports an agent that has not finished a preflight in time.
 	ErrNoAnswer = errors.New("its agent has not answered")
@@ -54,7 +54,7 @@ type PreflightResult struct {
 	Outage string `json:"outage,omitempty"`
 	// Loss says which log entries a starting node would not find in the bucket.
 	Loss string `json:"loss,omitempty"`
-	// LogChecked is set if Preflight.Sealed was checked. An older agent ignores that field.
+	// LogChecked is set if Preflight.Sealed was checked. An agent of 880de4ed ignores that field.
 	LogChecked bool `json:"log_checked,omitempty"`
 }
 

@@ -47,9 +47,6 @@ func Capacity(hosts []Host, c *spec.Cluster) spec.Problems {
 	for i, h := range hosts {
 		all[i] = h.Host
 	}
-	if why := ClusterModeObstacle(all, c.EngineVersion); why != "" && c.ClusterMode == spec.ModeEnabled {
-		return spec.Problems{{Path: "cluster_mode", Message: why}}
-	}
 	return CheckPort(all, c.Port)
 }
 

@@ -58,8 +58,7 @@ func TestCapacityChecksThePort(t *testing.T) {
 }
 
 func TestCapacityInClusterMode(t *testing.T) {
-	upgraded := func(h *Host) { h.ClusterEngines = h.Engines }
-	hosts := []Host{host("a1", upgraded), host("b1", upgraded)}
+	hosts := []Host{host("a1"), host("b1")}
 	for _, c := range []struct {
 		hosts  []Host
 		shards int
@@ -67,7 +66,6 @@ func TestCapacityInClusterMode(t *testing.T) {
 	}{
 		{hosts, 2, ""},
 		{hosts, 3, "num_shards: 3 shards need 6 nodes"},
-		{append(hosts, host("c1")), 2, "cluster_mode: host c1 does not support cluster mode"},
 	} {
 		got := Capacity(c.hosts, &spec.Cluster{ClusterMode: spec.ModeEnabled, NumShards: c.shards, NumReplicasPerShard: 1, NodeMemory: hosts[0].Memory / 2}).Error()
 		if (got == "") != (c.want == "") || !strings.HasPrefix(got, c.want) {

@@ -48,17 +48,3 @@ func DefaultEngine(hosts []Host, azs []string, nodes int) (string, error) {
 	}
 	return spec.NewestEngine(enough), nil
 }
-
-// ClusterModeObstacle says why a cluster with an engine cannot begin to run in cluster mode, or "". Every host holds its
-// endpoint, so all must support that.
-func ClusterModeObstacle(hosts []spec.Host, engine string) string {
-	for _, h := range hosts {
-		switch {
-		case len(h.ClusterEngines) == 0:
-			return fmt.Sprintf("host %s does not support cluster mode: upgrade its agent and install a newer engine there", h.ID)
-		case slices.Contains(h.Engines, engine) && !slices.Contains(h.ClusterEngines, engine):
-			return fmt.Sprintf("engine %s on host %s does not support cluster mode: set a newer engine_version", engine, h.ID)
-		}
-	}
-	return ""
-}

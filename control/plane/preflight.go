@@ -15,7 +15,8 @@ import (
 
 var errDown = errors.New("it is down")
 
-// preflightOn runs a preflight on a host. For an older agent, this machine tries the bucket and checks the log instead.
+// preflightOn runs a preflight on a host. If its agent runs none yet, or is of 880de4ed and skips the log, this
+// machine tries the bucket and checks the log instead.
 func (p *Plane) preflightOn(ctx context.Context, host string, check fleet.Preflight) (fleet.PreflightResult, error) {
 	result, err := p.fleet.Preflight(ctx, host, check)
 	passed := err == nil && result.KeyError == "" && result.Outage == ""

@@ -12,7 +12,7 @@ import (
 )
 
 const (
-	// isUnfit is a word in a candidate's key below restorers. An older control plane never has it, and so counts as fit.
+	// isUnfit is a word in a candidate's key below restorers.
 	isUnfit = "unfit"
 	// fitnessEvery is how often a candidate checks itself, which costs no request while it is fit.
 	fitnessEvery = 500 * time.Millisecond
@@ -52,7 +52,7 @@ func (c *candidacy) watch(ctx context.Context, fit func() bool) error {
 		if ok := fit(); c.announce(ctx, ok) != nil || ok || !c.elected.Load() {
 			continue // the session ends if etcd stays unavailable
 		}
-		if successors, _ := tooOld(ctx, c.cli, isUnfit); len(successors) > 0 { // the candidates without that word
+		if successors, _ := candidatesWithout(ctx, c.cli, isUnfit); len(successors) > 0 {
 			return ErrResigned
 		}
 	}

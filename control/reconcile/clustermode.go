@@ -4,44 +4,11 @@ import (
 	"slices"
 
 	"github.com/redoubtdb/redoubt/control/fleet"
-	"github.com/redoubtdb/redoubt/control/placement"
 	"github.com/redoubtdb/redoubt/control/spec"
 	"github.com/redoubtdb/redoubt/etcdfence"
 )
 
 func (c *Cluster) clusterMode() bool { return c.Spec.ClusterMode == spec.ModeEnabled }
-
-// standalone reports whether a cluster has nodes, none of which was given cluster mode yet.
-func (d *decider) standalone() bool {
-	return d.in.Layout.Topology == nil && d.status.EngineVersion != "" &&
-		!slices.ContainsFunc(d.assigned[0], func(a Assigned) bool { return a.ClusterMode })
-}
-
-// chooseMode settles the engine, and whether nodes are to run in cluster mode. A standalone cluster stays so, and is
-// repaired as such, until the engine and all agents support cluster mode.
-func (d *decider) chooseMode() {
-	asked := d.in.Cluster.clusterMode()
-	d.clusterMode = asked && !d.standalone()
-	d.chooseEngine(d.placementHosts())
-	if begun := d.clusterMode && d.status.EngineVersion != ""; asked && !begun {
-		var live []spec.Host
-		for _, h := range d.in.Hosts {
-			if h.Alive {
-				live = append(live, h.Host)
-			}
-		}
-		d.unsupported = placement.ClusterModeObstacle(live, d.engine)
-		d.clusterMode = d.clusterMode || d.unsupported == ""
-	}
-}
-
-// engines are those of a host that the cluster's nodes can run.
-func (d *decider) engines(h Host) []string {
-	if d.clusterMode {
-		return h.ClusterEngines
-	}
-	return h.Engines
-}
 
 // clusterEndpoint opens the endpoint for cluster clients once all nodes serve them, and reports whether it is open.
 // Until then a standalone endpoint keeps working, because nodes in cluster mode accept its clients. The port stays.

@@ -19,7 +19,6 @@ type decider struct {
 	status spec.ClusterStatus
 
 	clusterMode bool               // nodes are to run in it
-	unsupported string             // why cluster mode cannot begin
 	shards      []int              // the topology's members
 	former      []int              // other shards that still have assignments
 	assigned    map[int][]Assigned // the cluster's, by shard
@@ -80,7 +79,8 @@ func (d *decider) takeStock() {
 	}
 	d.observeUpgrade()
 	d.rollBack()
-	d.chooseMode()
+	d.clusterMode = in.Cluster.clusterMode()
+	d.chooseEngine(d.placementHosts())
 	d.fleet = placement.NewFleet(d.placementHosts())
 	for _, e := range in.Endpoints {
 		d.fleet.Reserve(e.Ports()...)
@@ -95,7 +95,6 @@ func (d *decider) takeStock() {
 
 func (d *decider) placementHosts() (hosts []placement.Host) {
 	for _, h := range d.in.Hosts {
-		h.Engines = d.engines(h)
 		hosts = append(hosts, placement.Host{Host: h.Host, Usable: h.Alive})
 	}
 	return hosts
@@ -107,12 +106,6 @@ func (d *decider) run() {
 	}
 	if why := d.in.Trust.Problem; why != "" {
 		d.stall("%s", why)
-	}
-	if d.unsupported != "" {
-		d.stall("%s", d.unsupported)
-		if d.pend("enable cluster mode"); d.clusterMode {
-			return // a new cluster
-		}
 	}
 	if d.lacking != "" {
 		d.stall("%s", d.lacking)

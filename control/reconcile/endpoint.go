@@ -91,8 +91,8 @@ func (d *decider) nodePort() int {
 	return port
 }
 
-// endpoint sees to it that all hosts lead to the cluster. Until all hosts and nodes are able to, the
-// cluster is reached at its primary, as it was before there were endpoints.
+// endpoint sees to it that all hosts lead to the cluster. Until all hosts are able to, the cluster is reached at its
+// primary.
 func (d *decider) endpoint() {
 	if !d.in.HoldsEndpoints || d.clusterMode && !d.clusterEndpoint() {
 		return
@@ -103,13 +103,11 @@ func (d *decider) endpoint() {
 			"run `redoubt cluster update %s --endpoint-ports %d`, and give its clients the new URL", d.nodePort(), d.in.Cluster.Name, own.PrimaryPort)
 	}
 	switch {
-	case own == nil && d.relayingHosts() > 0 && d.relayedNodes():
+	case own == nil && d.relayingHosts() > 0 && len(d.in.Nodes) > 0:
 		d.openOrReport()
 	case own == nil:
 	case d.standaloneRelay() != "":
 		d.pend("relay %s must switch to the cluster protocol", d.standaloneRelay())
-	case !d.clusterMode && own.PrimaryPort == d.in.Cluster.Spec.Port && len(d.in.Nodes) > 0 && !d.relayedNodes():
-		d.act(SetEndpoint{Why: "the engine does not accept clients forwarded from other hosts"})
 	case own.TLS != nil && (d.renewalDue(own.TLS) || !goodFor(own.TLS, d.endpointAddresses())):
 		d.act(SetEndpoint{Endpoint: own, Addresses: d.endpointAddresses(), Why: "its certificate is about to expire, or does not cover all hosts"})
 	case len(d.endpointAddresses()) > 0 && d.hasDroppedAddress(own.TLS):
@@ -232,11 +230,6 @@ func (d *decider) relayingHosts() (n int) {
 		n++
 	}
 	return n
-}
-
-// relayedNodes reports whether there are nodes, and all of them take what other hosts bring.
-func (d *decider) relayedNodes() bool {
-	return len(d.in.Nodes) > 0 && !slices.ContainsFunc(d.in.Nodes, func(n etcdfence.NodeInfo) bool { return !n.Relayed })
 }
 
 // endpointPorts are those that all clusters' endpoints have.
@@ -398,7 +391,7 @@ func (d *decider) endpointAddress(own *fleet.Endpoint) string {
 		running, assigned := runs[h.ID]
 		removed := assigned && !running // see fleet.RemoveHost
 		gone := !h.Alive && (removed || d.in.Now.Sub(h.Since) >= max(grace[h.ID], d.in.Policy.HostGrace))
-		if h.Address == "" || gone || h.Draining || h.Alive && h.FirstEndpointPort == 0 || own.ClusterPort != 0 && len(h.ClusterEngines) == 0 {
+		if h.Address == "" || gone || h.Draining || h.Alive && h.FirstEndpointPort == 0 {
 			continue
 		}
 		if (was.Port == own.Port() || d.hasEndpointPorts()) && was.Address == h.Address {

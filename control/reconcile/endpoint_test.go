@@ -16,9 +16,6 @@ func relaying(in *Input) {
 	for i := range in.Hosts {
 		in.Hosts[i].FirstEndpointPort, in.Hosts[i].LastEndpointPort = 6379, 6399
 	}
-	for i := range in.Nodes {
-		in.Nodes[i].Relayed = true
-	}
 }
 
 // withEndpoint has an endpoint.
@@ -48,8 +45,6 @@ func TestPortIsTheEndpoints(t *testing.T) {
 		"then the nodes":     {[]func(*Input){fresh, own}, "assign node shop-0001-001 on host a1: the shard has too few nodes at 6379"},
 		"old hosts": {[]func(*Input){fresh, host("a2", func(h *Host) { h.FirstEndpointPort = 0 })},
 			"assign node shop-0001-001 on host a1: the shard has too few nodes at 6380"},
-		"an old engine": {[]func(*Input){own, func(in *Input) { in.Cluster.Spec.Port, in.Nodes[0].Relayed = 6380, false }},
-			"close the endpoint: the engine does not accept clients forwarded from other hosts"},
 	} {
 		d := Decide(scene(1, append([]func(*Input){relaying}, c.change...)...))
 		got := ""
@@ -77,7 +72,6 @@ func TestEndpointIsOpened(t *testing.T) {
 		"all are able":     {nil, "endpoint at ports 6397 and 6398: it stays the same across failovers and node changes"},
 		"an old host":      {[]func(*Input){host("a2", func(h *Host) { h.FirstEndpointPort = 0 })}, ""},
 		"an old host gone": {[]func(*Input){host("a2", func(h *Host) { h.FirstEndpointPort, h.Alive = 0, false })}, "endpoint at ports 6397 and 6398: it stays the same across failovers and node changes"},
-		"an old node":      {[]func(*Input){func(in *Input) { in.Nodes[1].Relayed = false }}, ""},
 		"ports are taken": {[]func(*Input){func(in *Input) {
 			in.Endpoints = map[string]fleet.Endpoint{"other": {PrimaryPort: 6396, ReaderPort: 6398}}
 			in.Assigned[0].Port = 6399

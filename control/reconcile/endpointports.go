@@ -1,23 +1,13 @@
 package reconcile
 
 import (
-	"context"
 	"fmt"
 	"maps"
 	"slices"
 
-	clientv3 "go.etcd.io/etcd/client/v3"
-
 	"github.com/redoubtdb/redoubt/control/fleet"
 	"github.com/redoubtdb/redoubt/control/spec"
 )
-
-const knowsEndpointPorts = "endpoint-ports"
-
-// TooOldForEndpointPorts lists the control planes that would ignore a cluster's endpoint_ports.
-func TooOldForEndpointPorts(ctx context.Context, cli *clientv3.Client) (ids []string, err error) {
-	return tooOld(ctx, cli, knowsEndpointPorts)
-}
 
 // PortObstacle says why a cluster cannot have these endpoint_ports, or returns "". It names other clusters only
 // if named is set, because a token's scope may hide them.

@@ -44,5 +44,5 @@ func (d *decider) chooseEngine(hosts []placement.Host) {
 
 // offered reports whether a host that is there has an engine.
 func (d *decider) offered(engine string) bool {
-	return slices.ContainsFunc(d.in.Hosts, func(h Host) bool { return h.Alive && slices.Contains(d.engines(h), engine) })
+	return slices.ContainsFunc(d.in.Hosts, func(h Host) bool { return h.Alive && slices.Contains(h.Engines, engine) })
 }

@@ -18,85 +18,25 @@ import (
 // electionKey is what elected control planes have a key below.
 const electionKey = "/redoubt-control/leader"
 
-// restorers has a key, on the same lease, for each control plane in the election that knows restore_from.
+// restorers has a key, on the same lease, for each control plane in the election. Its value is a list of words.
 const restorers = "/redoubt-control/restorers/"
 
 // Words in the value of such a key.
 const (
-	knowsImports      = "imports"
-	knowsLiveRestores = "live-restores"
+	// knowsBasics is what every supported release can do. Release 880de4ed refuses the requests that need one of these
+	// words while a candidate lacks it, so they are still announced.
+	knowsBasics = "imports live-restores shards mirrors defaults-2 drills deletion-protection default-user endpoint-ports " +
+		"cluster-parameters token-logins"
 	knowsRestoreNames = "encrypted-restores"
-	knowsShards       = "shards"
-	knowsMirrors      = "mirrors"
-	knowsDefaults     = "defaults-2"
-	knowsDrills       = "drills"
-	knowsProtection   = "deletion-protection"
-	knowsParameters   = "cluster-parameters"
-	knowsDefaultUser  = "default-user"
-	knowsTokenLogins  = "token-logins"
 )
-
-// TooOldToRestore names the control planes that may be elected and do not know restore_from.
-func TooOldToRestore(ctx context.Context, cli *clientv3.Client) (ids []string, err error) {
-	return tooOld(ctx, cli, "")
-}
-
-// TooOldToImport names the control planes that may be elected and would not carry out imports.
-func TooOldToImport(ctx context.Context, cli *clientv3.Client) (ids []string, err error) {
-	return tooOld(ctx, cli, knowsImports)
-}
-
-// TooOldToRestoreLive names the control planes that may be elected and would not run restores into a running cluster.
-func TooOldToRestoreLive(ctx context.Context, cli *clientv3.Client) (ids []string, err error) {
-	return tooOld(ctx, cli, knowsLiveRestores)
-}
 
 // TooOldToEncryptRestores names the control planes that may be elected and cannot read a restore's encrypted patterns.
 func TooOldToEncryptRestores(ctx context.Context, cli *clientv3.Client) (ids []string, err error) {
-	return tooOld(ctx, cli, knowsRestoreNames)
+	return candidatesWithout(ctx, cli, knowsRestoreNames)
 }
 
-// TooOldToShard names the control planes that may be elected and cannot run a cluster in cluster mode.
-func TooOldToShard(ctx context.Context, cli *clientv3.Client) (ids []string, err error) {
-	return tooOld(ctx, cli, knowsShards)
-}
-
-// TooOldToMirror names the control planes that may be elected and know neither mirrors nor standbys.
-func TooOldToMirror(ctx context.Context, cli *clientv3.Client) (ids []string, err error) {
-	return tooOld(ctx, cli, knowsMirrors)
-}
-
-// TooOldForDefaults lists the control planes that would drop a cluster's defaults_version.
-func TooOldForDefaults(ctx context.Context, cli *clientv3.Client) (ids []string, err error) {
-	return tooOld(ctx, cli, knowsDefaults)
-}
-
-// TooOldForDrills lists the control planes that know neither drills nor encrypted catalogs.
-func TooOldForDrills(ctx context.Context, cli *clientv3.Client) (ids []string, err error) {
-	return tooOld(ctx, cli, knowsDrills)
-}
-
-// TooOldToProtect lists the control planes that do not know deletion protection.
-func TooOldToProtect(ctx context.Context, cli *clientv3.Client) (ids []string, err error) {
-	return tooOld(ctx, cli, knowsProtection)
-}
-
-// TooOldForParameters lists the control planes that would drop a cluster's own parameters.
-func TooOldForParameters(ctx context.Context, cli *clientv3.Client) (ids []string, err error) {
-	return tooOld(ctx, cli, knowsParameters)
-}
-
-// TooOldForDefaultUser lists the control planes that would drop a cluster's default_user.
-func TooOldForDefaultUser(ctx context.Context, cli *clientv3.Client) (ids []string, err error) {
-	return tooOld(ctx, cli, knowsDefaultUser)
-}
-
-// TooOldForTokenLogins lists the control planes that would publish a user without the tokens that it accepts.
-func TooOldForTokenLogins(ctx context.Context, cli *clientv3.Client) (ids []string, err error) {
-	return tooOld(ctx, cli, knowsTokenLogins)
-}
-
-func tooOld(ctx context.Context, cli *clientv3.Client, word string) (ids []string, err error) {
+// candidatesWithout names the control planes in the election that do not announce a word.
+func candidatesWithout(ctx context.Context, cli *clientv3.Client, word string) (ids []string, err error) {
 	resp, err := cli.Txn(ctx).Then(clientv3.OpGet(restorers, clientv3.WithPrefix()), clientv3.OpGet(electionKey+"/", clientv3.WithPrefix())).Commit()
 	if err != nil {
 		return nil, fmt.Errorf("list leader candidates: %w", err)
@@ -209,7 +149,7 @@ func leadOnce(ctx context.Context, cli *clientv3.Client, id string, ttl time.Dur
 		case <-term.Done():
 		}
 	}()
-	c := &candidacy{cli: cli, lease: session.Lease(), knows: knowsImports + " " + knowsLiveRestores + " " + knowsRestoreNames + " " + knowsShards + " " + knowsMirrors + " " + knowsDefaults + " " + knowsDrills + " " + knowsProtection + " " + knowsDefaultUser + " " + knowsEndpointPorts + " " + knowsParameters + " " + knowsTokenLogins}
+	c := &candidacy{cli: cli, lease: session.Lease(), knows: knowsBasics + " " + knowsRestoreNames}
 	if err := c.announce(term, fit()); err != nil {
 		return fmt.Errorf("campaign: %w", err)
 	}

@@ -175,7 +175,7 @@ func (d *decider) outdatedBy(m *member, memory bytesize.Size) string {
 		return "TLS"
 	case d.ownUser(m.Assignment, m.Host) != (m.Etcd != nil):
 		return "a different etcd user"
-	case d.owesRestart(m) && d.restartedAt(m.Host) != "":
+	case d.owesRestart(m):
 		return "a restart"
 	}
 	return ""

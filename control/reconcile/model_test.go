@@ -91,7 +91,6 @@ func newModel(seed uint64, zones, perZone int) *model {
 				up: true, agent: true, procs: map[string]*process{}, view: map[string]fleet.Assignment{},
 				restarts: map[string]int{}, retry: map[string]time.Time{},
 			}
-			h.ClusterEngines = h.Engines
 			m.hosts = append(m.hosts, h)
 		}
 	}
@@ -383,7 +382,7 @@ func (m *model) registered() []etcdfence.NodeInfo {
 			case m.follows(p):
 				role = roleReplica
 			}
-			out = append(out, etcdfence.NodeInfo{ID: id, AZ: h.AZ, Shard: p.a.Shard, Role: role, Applied: p.applied, Started: p.started, Version: p.a.Engine, Relayed: true})
+			out = append(out, etcdfence.NodeInfo{ID: id, AZ: h.AZ, Shard: p.a.Shard, Role: role, Applied: p.applied, Started: p.started, Version: p.a.Engine})
 			if p.a.ClusterMode {
 				out[len(out)-1].Cluster.Address = h.Address
 			}

@@ -116,7 +116,7 @@ func (s *shardDecider) addOne(why string) bool {
 	a := fleet.Assignment{
 		Cluster: s.in.Cluster.Name, Shard: s.i, Node: nodeName(s.in.Cluster.Name, s.i, st.LastNode),
 		Goal: fleet.Run, Engine: s.engine, Port: at.Port, Memory: s.memory, Parameters: s.atStart(s.memory),
-		Managed: true, ClusterMode: s.clusterMode, RestartedAt: s.restartedAt(at.Host), StandsInFor: s.returning,
+		Managed: true, ClusterMode: s.clusterMode, RestartedAt: s.in.Cluster.Spec.RestartedAt, StandsInFor: s.returning,
 	}
 	s.assign(at.Host, a, s.in.Cluster.Spec.TLSEnabled, why)
 	s.pend("starting node %s in az %s", a.Node, at.AZ)

@@ -13,12 +13,7 @@ import (
 	"github.com/redoubtdb/redoubt/control/spec"
 )
 
-func withPreflights(in *Input) {
-	in.RunsPreflights = true
-	for i := range in.Hosts {
-		in.Hosts[i].RollingRestarts = true
-	}
-}
+func withPreflights(in *Input) { in.RunsPreflights = true }
 
 func TestEveryRestartWaitsForItsPreflight(t *testing.T) {
 	for name, in := range map[string]Input{

@@ -17,15 +17,8 @@ import (
 	"github.com/redoubtdb/redoubt/internal/test/bubble"
 )
 
-func upgradedHosts(in *Input) {
-	for i := range in.Hosts {
-		in.Hosts[i].ClusterEngines = in.Hosts[i].Engines
-	}
-}
-
 // inClusterMode makes a scene's one shard run in cluster mode.
 func inClusterMode(in *Input) {
-	upgradedHosts(in)
 	in.Cluster.Spec.ClusterMode = spec.ModeEnabled
 	for i := range in.Assigned {
 		in.Assigned[i].ClusterMode, in.Nodes[i].Cluster.Address = true, "node:1"
@@ -65,10 +58,7 @@ func TestShardingDecisions(t *testing.T) {
 		action string // the beginning of the only one; "": none
 		says   string
 	}{
-		{"enable", scene(1, upgradedHosts, enable), "restart node shop-0001-002", "needs cluster mode"},
-		{"an old agent", scene(1, upgradedHosts, enable, host("c2", func(h *Host) { h.ClusterEngines = nil })), "", "host c2 does not support cluster mode"},
-		{"an old engine", scene(1, upgradedHosts, enable, host("a1", func(h *Host) { h.ClusterEngines = []string{"0.2.0"} })), "", "engine 0.1.0 on host a1 does not"},
-		{"an old agent joins later", scene(1, inClusterMode, host("c2", func(h *Host) { h.ClusterEngines = nil })), "", ""},
+		{"enable", scene(1, enable), "restart node shop-0001-002", "needs cluster mode"},
 		{"the endpoint keeps its port", scene(1, inClusterMode, shards(2), endpoint(fleet.Endpoint{PrimaryPort: 6390, ReaderPort: 6391})), "cluster endpoint at port 6390", "waiting for cluster mode"},
 		{"a relay is still standalone", scene(1, inClusterMode, shards(2), endpoint(fleet.Endpoint{ClusterPort: 6390})), "", "relay a1 must switch"},
 		{"grow", scene(1, inClusterMode, shards(12)), "reshard to 12 shards", ""},

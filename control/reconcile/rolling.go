@@ -162,7 +162,7 @@ func (s *shardDecider) othersReady(m *member, except []*member) bool {
 func (s *shardDecider) restart(m *member) {
 	c := &s.in.Cluster.Spec
 	a := m.Assignment
-	a.ClusterMode, a.RestartedAt = s.clusterMode, s.restartedAt(m.Host)
+	a.ClusterMode, a.RestartedAt = s.clusterMode, s.in.Cluster.Spec.RestartedAt
 	issue := c.TLSEnabled && (a.TLS == nil || s.staleTLS(a, *m.host))
 	a.Engine, a.Memory, a.Parameters = s.engine, s.memory, s.atStart(s.memory)
 	if port := s.nodePort(); port != 0 {

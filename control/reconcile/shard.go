@@ -59,7 +59,6 @@ func (s *shardDecider) decide() {
 		s.renewOverdue()
 	}
 	s.count(victims)
-	s.awaitAgents()
 	s.steady[s.i] = s.done-done == s.wanted && len(s.pending) == pending
 }
 

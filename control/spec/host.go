@@ -17,13 +17,13 @@ type Host struct {
 	Address  string `json:"address"` // that clients reach its nodes at, without a port
 	// Memory is what its nodes may have in all.
 	Memory bytesize.Size `json:"memory"`
-	// CPUs is how many cores its processes can use. An older agent reports none.
+	// CPUs is how many cores its processes can use.
 	CPUs int `json:"cpus,omitempty"`
 	// Ports that its nodes may serve on, both ends included.
 	FirstPort int `json:"first_port"`
 	LastPort  int `json:"last_port"`
 	// FirstEndpointPort and LastEndpointPort are those that may lead to clusters on this host, both
-	// ends included; 0: it holds no endpoints, as its agent is too old for that.
+	// ends included; 0: it holds no endpoints.
 	FirstEndpointPort int `json:"first_endpoint_port,omitempty"`
 	LastEndpointPort  int `json:"last_endpoint_port,omitempty"`
 	// Engines are the versions it has a binary of, oldest first.
@@ -35,16 +35,16 @@ type Host struct {
 	Draining bool `json:"draining,omitempty"`
 	// Unfit is set while its server finds that nodes cannot serve there. Like Draining, it is not the agent's to say.
 	Unfit *Unfitness `json:"unfit,omitempty"`
-	// EtcdUser is the name in the certificate that its agent shows to etcd; "" without one, and
-	// of an agent too old to give nodes their own.
+	// EtcdUser is the name in the certificate that its agent shows to etcd; "" without one.
 	EtcdUser string `json:"etcd_user,omitempty"`
 	// EncryptionKeys name the keys with which its agent unwraps private keys.
 	EncryptionKeys []string `json:"encryption_keys,omitempty"`
-	// ClusterEngines are the Engines with which it can run a cluster in cluster mode. An older agent reports none.
+	// ClusterEngines are the Engines with which it can run a cluster in cluster mode. Only a control plane of
+	// 880de4ed checks them, and likewise RollingRestarts and Tuning.
 	ClusterEngines []string `json:"cluster_engines,omitempty"`
-	// DefaultUserEngines are the Engines that support a cluster's DefaultUser. An older agent reports none.
+	// DefaultUserEngines are the Engines that support a cluster's DefaultUser.
 	DefaultUserEngines []string `json:"default_user_engines,omitempty"`
-	// RollingRestarts says that its agent restarts nodes for a cluster's RestartedAt. An older one does not.
+	// RollingRestarts says that its agent restarts nodes for a cluster's RestartedAt.
 	RollingRestarts bool `json:"rolling_restarts,omitempty"`
 	// EngineLevels has the format level that each of the Engines reads. It omits a program that stands in for another version.
 	EngineLevels map[string]int `json:"engine_levels,omitempty"`

@@ -42,7 +42,7 @@ type ClusterStatus struct {
 	ObservedVersion int64 `json:"observed_version"`
 	// ClusterEndpoint reaches the primary, whichever node that is; zero
 	// until there was one. It outlives failovers and changes of the nodes. Only a cluster
-	// whose nodes are too old for that has the primary itself there. In cluster mode it reaches
+	// whose hosts cannot hold an endpoint has the primary itself there. In cluster mode it reaches
 	// a node of any shard, from which clients discover the others.
 	ClusterEndpoint Endpoint `json:"cluster_endpoint"`
 	// ReaderEndpoint reaches a replica, or the primary when there is none; zero where

@@ -121,7 +121,7 @@ func (c *Collection[S]) writes(name string, was, is *wire.Resource[S]) (ops []cl
 	if is == nil {
 		return append(ops, clientv3.OpDelete(c.key(name)))
 	}
-	return append(ops, c.put(name, is))
+	return append(ops, put(c.key(name), is))
 }
 
 func (c *Collection[S]) references(was, is *S) []reference {

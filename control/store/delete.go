@@ -77,7 +77,7 @@ func (c *Collection[S]) Delete(ctx context.Context, by, name string, o DeleteOpt
 		ops := []clientv3.Op{clientv3.OpDelete(c.key(name))}
 		if c.kind.reconciled {
 			gone.Deleting = &wire.Deletion{Requested: c.s.time(), FinalSnapshotName: final.name, Operation: op.ID}
-			ops = []clientv3.Op{c.put(name, gone)}
+			ops = []clientv3.Op{put(c.key(name), gone)}
 		}
 		if c.kind.name == wire.Clusters {
 			ops = append(ops, clientv3.OpDelete(ImportsPrefix+name))
@@ -176,7 +176,7 @@ func (f finalSnapshot) create(ctx context.Context, s *Store, by string) ([]clien
 // putSnapshot stores a snapshot with the operation that changes it.
 func (s *Store) putSnapshot(r *wire.Resource[spec.Snapshot], op *wire.Operation) []clientv3.Op {
 	event := s.Events.of(op)
-	return []clientv3.Op{s.Snapshots.put(r.Spec.Name, r), put(s.Operations.key(op.ID), op), put(s.Events.key(event.ID), event)}
+	return []clientv3.Op{put(s.Snapshots.key(r.Spec.Name), r), put(s.Operations.key(op.ID), op), put(s.Events.key(event.ID), event)}
 }
 
 // mayHaveFiles is false if the status of a snapshot shows that it was never completed.
@@ -189,4 +189,9 @@ func mayHaveFiles(status json.RawMessage) bool {
 func hasFailed(status json.RawMessage) bool {
 	var st spec.SnapshotStatus
 	return len(status) > 0 && json.Unmarshal(status, &st) == nil && st.Status == spec.Failed
+}
+
+func isProtected[S any](r *wire.Resource[S]) bool {
+	c, ok := any(&r.Spec).(*spec.Cluster)
+	return ok && c.Protected()
 }

@@ -7,7 +7,7 @@
 //	operations/<id>                                                 wire.Operation as JSON
 //	events/<id>                                                     wire.Event as JSON
 //	imports/<cluster>                                               Import as JSON
-//	pins/<cluster>                                                  a pinned cluster's time of creation (pins.go)
+//	pins/<cluster>                                                  written only by earlier releases (pins.go)
 //	founding                                                        Founding as JSON
 //
 // The IDs of operations and events are version 7 UUIDs, which sort by time.
@@ -30,7 +30,5 @@
 // # The reconciler
 //
 // Only the reconciler writes a status, and this package does not interpret it. Each of its writes carries a
-// Fence, its election key, so a deposed reconciler can change nothing. The status of a cluster in cluster
-// mode, or with deletion protection, is stored in a wrapper that keeps older control planes from
-// reconciling it (guard.go).
+// Fence, its election key, so a deposed reconciler can change nothing.
 package store

@@ -42,5 +42,5 @@ func HasCluster(ctx context.Context, etcd *clientv3.Client, name string) (bool, 
 
 // PutCluster returns the operation that stores a cluster without validation, for a recovery.
 func PutCluster(r *wire.Resource[spec.Cluster]) clientv3.Op {
-	return Attach(nil, Options{}).Clusters.put(r.Spec.Name, r)
+	return put(Attach(nil, Options{}).Clusters.key(r.Spec.Name), r)
 }

@@ -1,41 +1,52 @@
 package store
 
 import (
-	"encoding/json"
-	"strings"
+	"errors"
 	"testing"
 
-	"github.com/redoubtdb/redoubt/control/spec"
+	"github.com/redoubtdb/redoubt/control/wire"
 )
 
-func TestOlderControlPlanesSkipClusterMode(t *testing.T) {
-	s := open(t, Options{})
-	ctx, f := t.Context(), elect(t, s)
-	check := func(name, status string, skipped bool) {
-		t.Helper()
-		if got := must(s.Clusters.Get(ctx, name))(t).Status; string(got) != status {
-			t.Errorf("the status is %q, want %q", got, status)
-		}
-		var older struct{ Status spec.ClusterStatus }
-		err := json.Unmarshal(must(s.etcd.Get(ctx, s.Clusters.key(name)))(t).Kvs[0].Value, &older)
-		if (err != nil) != skipped || skipped && !strings.Contains(err.Error(), "requires a newer control plane") {
-			t.Errorf("an older control plane gets the error %v", err)
+func TestGuardedStatusIsRead(t *testing.T) {
+	const available = `{"status":"available"}`
+	s, ctx := open(t, Options{}), t.Context()
+	r := must(s.Clusters.Create(ctx, "alice", aCluster("shop")))(t)
+	for _, c := range []struct {
+		stored, want string
+		protected    bool
+	}{
+		{statusGuard + "null}", "", false},
+		{statusGuard + available + "}", available, false},
+		{protectionGuard + "null}", "", true},
+		{statusGuard + protectionGuard + available + "}}", available, true},
+	} {
+		r.Status = []byte(c.stored)
+		must(s.etcd.Do(ctx, PutCluster(r)))(t)
+		if got := must(s.Clusters.Get(ctx, "shop"))(t); string(got.Status) != c.want || got.Spec.Protected() != c.protected {
+			t.Errorf("%s is read as %s, protected: %t", c.stored, got.Status, got.Spec.Protected())
 		}
 	}
-	const available = `{"status":"available"}`
-	for name, shards := range map[string]int{"standalone": 1, "sharded": 2} {
-		c := aCluster(name)
-		c.NumShards = shards
-		must(s.Clusters.Create(ctx, "alice", c))(t)
-		check(name, "", shards > 1)
-		if err := s.Clusters.SetStatus(ctx, f, name, []byte(available)); err != nil {
-			t.Fatal(err)
-		}
-		check(name, available, shards > 1)
-		c.NumShards = 3
-		must(s.Clusters.Update(ctx, "alice", name, 1, c))(t)
-		check(name, available, true)
-		must(s.Clusters.Delete(ctx, "alice", name, DeleteOptions{}))(t)
-		check(name, available, true)
+}
+
+// The stored resource is what a control plane without deletion protection has left of a protected cluster.
+func TestGuardedProtectionOutlastsADeletion(t *testing.T) {
+	s, ctx, c := open(t, Options{}), t.Context(), aCluster("shop")
+	r := must(s.Clusters.Create(ctx, "bob", c))(t)
+	r.Status, r.Deleting = []byte(protectionGuard+"null}"), &wire.Deletion{Operation: "older"}
+	must(s.etcd.Do(ctx, PutCluster(r)))(t)
+
+	// The first write stores the protection without its guard.
+	if err := s.Clusters.SetStatus(ctx, elect(t, s), "shop", []byte(`{"status":"available"}`)); err != nil {
+		t.Fatal(err)
+	}
+	if now := must(s.Clusters.Get(ctx, "shop"))(t); !now.Spec.Protected() || now.Deleting != nil {
+		t.Errorf("after a write: %+v", now)
+	}
+	if _, err := s.Clusters.Delete(ctx, "bob", "shop", DeleteOptions{}); !errors.As(err, new(*ProtectedError)) {
+		t.Errorf("a deletion: %v", err)
+	}
+	must(s.Clusters.Update(ctx, "bob", "shop", 1, c))(t)
+	if now := must(s.Clusters.Get(ctx, "shop"))(t); now.Spec.Protected() || now.Deleting != nil {
+		t.Errorf("after the protection was cleared: %+v", now)
 	}
 }

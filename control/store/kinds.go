@@ -29,8 +29,6 @@ type kind[S any] struct {
 	// reconciled: changes are carried out by the reconciler.
 	reconciled bool
 	creates    func(*S) wire.OpKind
-	// guarded reports whether older control planes must not reconcile it; nil: they may.
-	guarded func(*S) bool
 	// alongside, which may be nil, returns further writes of a change. was is nil for a creation, and is for a removal.
 	alongside func(was, is *wire.Resource[S]) []clientv3.Op
 }
@@ -64,8 +62,7 @@ func clusterKind() kind[spec.Cluster] {
 		validate:  (*spec.Cluster).Validate,
 		change:    (*spec.Cluster).CheckChange,
 		begun:     engineBegun,
-		alongside: recordPin,
-		guarded:   func(c *spec.Cluster) bool { return c.ClusterMode == spec.ModeEnabled || c.MirrorStore != "" },
+		alongside: dropPinRecord,
 		refers: func(was, c *spec.Cluster) []reference {
 			all := []reference{
 				{"acl_name", wire.ACLs, c.ACLName},

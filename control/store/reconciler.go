@@ -25,7 +25,7 @@ func (c *Collection[S]) SetStatus(ctx context.Context, f Fence, name string, sta
 			return true, nil
 		}
 		r.Status = status
-		return c.s.fenced(ctx, f, []clientv3.Cmp{unchanged(c.key(name), mod)}, c.put(name, r))
+		return c.s.fenced(ctx, f, []clientv3.Cmp{unchanged(c.key(name), mod)}, put(c.key(name), r))
 	})
 }
 

@@ -30,7 +30,6 @@ type Resources[S any] interface {
 	key(name string) string
 	ref(name string) string
 	get(ctx context.Context, name string) (*wire.Resource[S], int64, error)
-	put(name string, r *wire.Resource[S]) clientv3.Op
 	deleting(r *wire.Resource[S], name string) error
 	operation(kind wire.OpKind, name, by string, version int64) *wire.Operation
 }

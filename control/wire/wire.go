@@ -96,7 +96,7 @@ type DeleteCluster struct {
 	FinalSnapshotName string `json:"final_snapshot_name,omitempty"`
 	// Generation, if set, must be the cluster's Region.Generation.
 	Generation *uint64 `json:"generation,omitempty"`
-	// DefaultFinalSnapshot asks an older control plane for the temporary final snapshot that later ones take unasked.
+	// DefaultFinalSnapshot asks a control plane of 880de4ed for the temporary final snapshot that later ones take unasked.
 	DefaultFinalSnapshot bool `json:"default_final_snapshot,omitempty"`
 	// SkipFinalSnapshot also cancels the final snapshot of a deletion that is in progress.
 	SkipFinalSnapshot bool `json:"skip_final_snapshot,omitempty"`

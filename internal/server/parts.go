@@ -32,7 +32,7 @@ func (s *supervisor) assemble() {
 	}
 	s.preflight = revisions.Preflight{
 		Writer: s.writer, Started: s.revision.started, ReadBucket: s.readBucket,
-		Program: s.cfg.Program, OwnProgram: s.engines.Own(), Args: s.cfg.Args, OwnEnv: s.cfg.OwnEnv,
+		Program: s.cfg.Program, Args: s.cfg.Args, OwnEnv: s.cfg.OwnEnv,
 	}
 
 	s.monitor = checkup.Monitor{

@@ -22,22 +22,17 @@ const errValkeyResult Error = "ERR the result of valkey-json cannot be reproduce
 
 // FromValkeyJSON returns commands for Ctx.Foreign that have the result which a write had in valkey-json. It returns
 // any other command as it is, and does not change args.
-//
-// With older, they are for a node that knows no marked paths. ok is then false if the result may differ by more
-// than the notation of a number.
-func FromValkeyJSON(args [][]byte, older bool) (commands [][][]byte, ok bool) {
+func FromValkeyJSON(args [][]byte) (commands [][][]byte) {
 	const prefix = "JSON."
 	if len(args) < 2 || len(args[0]) < len(prefix) || !EqualFold(args[0][:len(prefix)], prefix) {
-		return [][][]byte{args}, true
+		return [][][]byte{args}
 	}
 	name := strings.ToUpper(string(args[0][len(prefix):]))
 	if name == "MSET" && len(args)%3 == 1 { // each path sees the assignments before it
-		ok = true
 		for triple := range slices.Chunk(args[1:], 3) {
-			set, exact := FromValkeyJSON(append([][]byte{wordJSONSET}, triple...), older)
-			commands, ok = append(commands, set...), ok && exact
+			commands = append(commands, FromValkeyJSON(append([][]byte{wordJSONSET}, triple...))...)
 		}
-		return commands, ok
+		return commands
 	}
 	args = slices.Clone(args)
 	if len(args) == 2 || name == "STRAPPEND" && len(args) == 3 {
@@ -50,13 +45,13 @@ func FromValkeyJSON(args [][]byte, older bool) (commands [][][]byte, ok bool) {
 	case name == "ARRTRIM" && negative(3):
 		args[3] = decimalArg(0)
 	}
-	differs := name == "CLEAR" || name == "NUMMULTBY" || name == "STRAPPEND" && bytes.Contains(args[len(args)-1], []byte(`\u0000`)) ||
+	differs := name == "CLEAR" || name == "NUMMULTBY" ||
 		bytes.ContainsAny(args[2], `*?,\/~`) || bytes.Contains(args[2], []byte("..")) || jsonpath.IsLegacy(args[2]) != jsonpath.IsLegacyInValkey(args[2]) ||
 		bytes.ContainsRune(args[2], '[') && bytes.ContainsAny(args[2], ":-")
-	if !older && (differs || name == "NUMINCRBY" || name == "STRAPPEND" || name == "ARRINSERT" || name == "SET") {
+	if differs || name == "NUMINCRBY" || name == "STRAPPEND" || name == "ARRINSERT" || name == "SET" {
 		args[2] = slices.Concat(valkeyMark, args[2])
 	}
-	return [][][]byte{BeforeRedis8(args)}, !older || !differs
+	return [][][]byte{BeforeRedis8(args)}
 }
 
 // likeValkey reports whether a write has the result that it has in valkey-json.

@@ -2,7 +2,6 @@ package command_test
 
 import (
 	"bytes"
-	"strings"
 	"testing"
 
 	"github.com/redoubtdb/redoubt/node/command"
@@ -48,7 +47,7 @@ func TestWritesOfValkeyJSON(t *testing.T) {
 		s := newJSONSubject(t, 2)
 		s.strict, s.ctx.Foreign = true, true
 		s.ask("JSON.SET", "k", "$", c.before)
-		commands, _ := command.FromValkeyJSON(bytes.Fields([]byte("JSON."+c.write)), false)
+		commands := command.FromValkeyJSON(bytes.Fields([]byte("JSON." + c.write)))
 		for _, args := range commands {
 			if reply, _ := s.do(args); (reply[0] == '-') != (c.after == "") {
 				t.Errorf("%s: %s", c.write, reply)
@@ -60,26 +59,10 @@ func TestWritesOfValkeyJSON(t *testing.T) {
 	}
 }
 
-// A client is as an older node: it cannot use a marked path.
-func TestValkeyJSONForOlderNodes(t *testing.T) {
-	s := newJSONSubject(t, 2)
-	s.ask("JSON.SET", "k", "$", `{"a":[1],"n":1}`)
-	for write, possible := range map[string]bool{"SET k $.b 1": true, "NUMINCRBY k n 1": true, "ARRTRIM k a 0 -1": true, "CLEAR k": false, "SET k $.*.a 1": false} {
-		args := raw(strings.Fields("JSON." + write)...)
-		commands, ok := command.FromValkeyJSON(args, true)
-		if !ok {
-			commands, _ = command.FromValkeyJSON(args, false)
-		}
-		if reply, _ := s.do(commands[0]); ok != possible || (reply[0] != '-') != possible {
-			t.Errorf("%s: %v, %s", write, ok, reply)
-		}
-	}
-}
-
 func TestValkeyJSONReplacesAKeyWithoutItsExpiry(t *testing.T) {
 	s := newJSONSubject(t, 2)
 	s.ctx.Foreign = true
-	commands, _ := command.FromValkeyJSON(raw("JSON.SET", "k", "$", "1"), false)
+	commands := command.FromValkeyJSON(raw("JSON.SET", "k", "$", "1"))
 	set := string(bytes.Join(commands[0], []byte(" ")))
 	s.converse(set + " -> +OK\nPEXPIREAT k 5000 -> :1\n" + set + " -> +OK => JSON.SET k $ 1; PERSIST k")
 }

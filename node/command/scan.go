@@ -54,15 +54,6 @@ func cmdRandomKey(c *Ctx) {
 
 func cmdDBSize(c *Ctx) { c.Out.Int(int64(c.db().Len())) }
 
-// CursorKeeper is a Session that follows its client's iterations, because an older node cannot
-// recognize the cursors of another process.
-type CursorKeeper interface {
-	// IssueCursor is told each non-zero cursor that the client is given.
-	IssueCursor(cursor uint64)
-	// ResumeCursor returns the cursor to continue from when the client sends one.
-	ResumeCursor(cursor uint64) uint64
-}
-
 // clusterClient is a Session that knows which kind of port its client has reached.
 type clusterClient interface{ InClusterMode() bool }
 
@@ -150,9 +141,6 @@ func (c *Ctx) parseCursor(i int) (cursor uint64, ok bool) {
 	}
 	if negative {
 		cursor = -cursor
-	}
-	if k, ok := c.Session.(CursorKeeper); ok {
-		cursor = k.ResumeCursor(cursor)
 	}
 	return cursor, true
 }
@@ -247,9 +235,6 @@ func (a *array) prepend(write func()) {
 func (c *Ctx) beginScan() *array { return c.beginArray() }
 
 func (a *array) endScan(next uint64) {
-	if k, ok := a.c.Session.(CursorKeeper); ok && next != 0 {
-		k.IssueCursor(next)
-	}
 	a.endWithCursor(strconv.FormatUint(next, 10))
 }
 

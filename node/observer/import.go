@@ -3,7 +3,6 @@ package observer
 import (
 	"context"
 	"errors"
-	"fmt"
 	"net"
 	"slices"
 	"strings"
@@ -11,15 +10,11 @@ import (
 
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/base/backoff"
-	"github.com/redoubtdb/redoubt/internal/storage/level"
 	"github.com/redoubtdb/redoubt/node/internal/forward/channel"
 )
 
 // primaryWithin is how long DialImport tries: longer than a failover takes.
 const primaryWithin = 10 * time.Second
-
-// ErrTooOld: a node of the cluster has a version that knows no imports.
-var ErrTooOld = errors.New("its version does not support imports: upgrade the cluster's engine first")
 
 // DialImport connects to the shard's primary as a client that needs no login and may do everything,
 // whatever the cluster's users and TLS settings are. The connection is the caller's to close, and ends
@@ -38,7 +33,7 @@ func (o *Observer) DialShard(ctx context.Context, shard *etcdfence.Shard, actor 
 	defer cancel()
 	for {
 		nc, err := o.dialImport(ctx, shard, strings.Join(strings.Fields(actor), ":"))
-		if err == nil || errors.Is(err, ErrTooOld) || backoff.Sleep(ctx, heardAfter) != nil {
+		if err == nil || backoff.Sleep(ctx, heardAfter) != nil {
 			return nc, err
 		}
 	}
@@ -60,9 +55,6 @@ func primaryOf(ctx context.Context, shard *etcdfence.Shard) (*etcdfence.NodeInfo
 	nodes, err := shard.Peers(ctx)
 	if err != nil {
 		return nil, err
-	}
-	if i := slices.IndexFunc(nodes, func(n etcdfence.NodeInfo) bool { return n.Reads < level.Imports }); i >= 0 {
-		return nil, fmt.Errorf("node %s: %w", nodes[i].ID, ErrTooOld)
 	}
 	if i := slices.IndexFunc(nodes, func(n etcdfence.NodeInfo) bool { return st.Leader != nil && n.ID == st.Leader.NodeID }); i >= 0 {
 		return &nodes[i], nil

@@ -23,6 +23,6 @@ func (s *Server) translate(args [][]byte) [][][]byte {
 	if s == nil || !s.valkey {
 		return [][][]byte{args}
 	}
-	commands, _ := command.FromValkeyJSON(args, false)
+	commands := command.FromValkeyJSON(args)
 	return commands
 }

@@ -57,8 +57,8 @@ func controlsDryRuns(t *testing.T) {
 	}
 }
 
-// olderControlPlane has no dry runs, refuses to update the ACL "frozen", and counts the changes that it accepts.
-func olderControlPlane(t *testing.T) (login []string, changes *atomic.Int32) {
+// stubControlPlane has no dry runs, refuses to update the ACL "frozen", and counts the changes that it accepts.
+func stubControlPlane(t *testing.T) (login []string, changes *atomic.Int32) {
 	changes = new(atomic.Int32)
 	server := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		refuse := func(status int, kind, detail string) {
@@ -86,11 +86,11 @@ func olderControlPlane(t *testing.T) (login []string, changes *atomic.Int32) {
 	return []string{"--api", server.URL, "--api-ca", ca, "--token", "rdt_test"}, changes
 }
 
-func TestOlderControlPlaneRefusesOnlyTheDryRun(t *testing.T) {
+func TestFailedPlanRefusesOnlyTheDryRun(t *testing.T) {
 	t.Parallel()
-	login, changes := olderControlPlane(t)
+	login, changes := stubControlPlane(t)
 	for _, line := range []string{"cluster update shop --node-memory 1GiB", "cluster delete shop", "acl update shop --add-user web"} {
-		says(t, exit.Failed, "too old for a dry run", line+" --dry-run", login...)
+		says(t, exit.NotFound, "unknown path", line+" --dry-run", login...)
 		dry := changes.Swap(0)
 		says(t, exit.OK, "were not checked", line, login...)
 		if made := changes.Swap(0); dry != 0 || made != 1 {
@@ -101,7 +101,7 @@ func TestOlderControlPlaneRefusesOnlyTheDryRun(t *testing.T) {
 
 func TestUserIsDeletedAgainIfItsACLRefuses(t *testing.T) {
 	t.Parallel()
-	login, changes := olderControlPlane(t)
+	login, changes := stubControlPlane(t)
 	says(t, exit.Failed, "the user was not created", "user create web --cluster shop --access-string on", login...)
 	if n := changes.Load(); n != 2 {
 		t.Errorf("%d changes, want a creation and a deletion", n)

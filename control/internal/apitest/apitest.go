@@ -60,7 +60,7 @@ func StartWith(t testing.TB, access api.Access) *API {
 	a := &API{Etcd: etcd, Store: s, Tokens: map[wire.Role]string{}, Log: &Log{}, Hosts: &Hosts{}}
 	var hosts []fleet.Host
 	for i, az := range []string{"a", "b", "c"} {
-		hosts = append(hosts, fleet.Host{ID: fmt.Sprint("h", i+1), AZ: az, Tuning: true, Engines: []string{"1.0.0", "1.2.0"}, ClusterEngines: []string{"1.2.0"}, DefaultUserEngines: []string{"1.2.0"}})
+		hosts = append(hosts, fleet.Host{ID: fmt.Sprint("h", i+1), AZ: az, Engines: []string{"1.0.0", "1.2.0"}, DefaultUserEngines: []string{"1.2.0"}})
 	}
 	a.Hosts.Set(hosts...)
 	tokens := token.Open(etcd)

@@ -128,7 +128,7 @@ func (a *attempt) watch(ctx context.Context) {
 // carryOut returns what has come of the order, or an error that may pass.
 func (a *attempt) carryOut(ctx context.Context) (outcome, error) {
 	err := a.reach(ctx)
-	switch never := !a.asked.Begun && (errors.Is(err, observer.ErrTooOld) || errors.Is(err, errNotCreated)); {
+	switch never := !a.asked.Begun && errors.Is(err, errNotCreated); {
 	case never && a.asked.Phase == wire.ImportCanceling:
 		return nothingToDiscard, nil
 	case never:

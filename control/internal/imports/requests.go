@@ -15,12 +15,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
 	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
-	"github.com/redoubtdb/redoubt/control/reconcile"
 	"github.com/redoubtdb/redoubt/control/store"
 	"github.com/redoubtdb/redoubt/control/wire"
 	"github.com/redoubtdb/redoubt/internal/control/keywrap"
@@ -40,11 +38,6 @@ type Requests struct {
 func (r Requests) Start(ctx context.Context, by, cluster string, in wire.NewImport) (*wire.Import, error) {
 	if err := validate(in).Err(); err != nil {
 		return nil, err
-	}
-	if old, err := reconcile.TooOldToImport(ctx, r.Etcd); err != nil {
-		return nil, err
-	} else if len(old) > 0 {
-		return nil, Refusal("some control planes are too old for imports: first upgrade " + strings.Join(old, ", "))
 	}
 	login, err := wrap(ctx, r.Keys, cluster, in)
 	if err != nil {

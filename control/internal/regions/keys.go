@@ -1,7 +1,6 @@
 package regions
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -55,14 +54,9 @@ func lacksKeys(c *spec.Cluster, opened *clusterlog.Cluster) bool {
 var errKeysArrived = errors.New("restarting, because the cluster's master key can now be read")
 
 // withholdUsers makes the mirror of an encrypted cluster whose keys cannot be opened copy the log, but no settings.
-// Those that an older standby needs in plain text are copied as before.
 func withholdUsers(cfg *mirror.Config) {
-	extra, isPlain := cfg.Extra, cfg.Plain
-	cfg.Extra = func(ctx context.Context) (map[string]string, error) {
-		if plain, err := isPlain(ctx); err != nil || !plain {
-			return nil, cmp.Or(err, fmt.Errorf("%w: this control plane cannot read the cluster's kms_key_arn", masterkey.ErrMissing))
-		}
-		return extra(ctx)
+	cfg.Extra = func(context.Context) (map[string]string, error) {
+		return nil, fmt.Errorf("%w: this control plane cannot read the cluster's kms_key_arn", masterkey.ErrMissing)
 	}
 }
 

@@ -5,12 +5,10 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"sync"
 	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
-	"github.com/redoubtdb/redoubt/control/reconcile"
 	"github.com/redoubtdb/redoubt/internal/base/backoff"
 	"github.com/redoubtdb/redoubt/internal/bucket/rolling"
 	"github.com/redoubtdb/redoubt/internal/crypto/keyring"
@@ -34,7 +32,7 @@ const (
 
 // profile is what a region's control plane tells the other. Its JSON form is stored.
 type profile struct {
-	// Decrypts says that all its control planes can read an encrypted catalog.
+	// Decrypts is always set. Without it, a region of 880de4ed would mirror password hashes in plain text.
 	Decrypts bool `json:"decrypts"`
 	// CA is the cluster's ca_certificate. If the cluster has a master key, it is encrypted under shard 0's data key, so
 	// that access to the bucket is not enough to add a CA.
@@ -58,9 +56,8 @@ type exchange struct {
 	own     *clusterlog.Cluster
 	other   *s3segments.Store
 
-	published string // belongs to run
-
-	mu          sync.Mutex
+	// The rest belongs to run.
+	published   string
 	peer        profile
 	of          string    // the other region's ID, and the generation
 	first, last time.Time // reads of its profile
@@ -68,8 +65,6 @@ type exchange struct {
 
 // readPeer returns the other region's recent profile.
 func (x *exchange) readPeer(ctx context.Context, record *pairing.Record) (profile, error) {
-	x.mu.Lock()
-	defer x.mu.Unlock()
 	if of := fmt.Sprint(record.Peer, "/", record.Generation); x.of != of {
 		x.of, x.first, x.last = of, time.Now(), time.Time{}
 	}
@@ -80,7 +75,7 @@ func (x *exchange) readPeer(ctx context.Context, record *pairing.Record) (profil
 	if time.Since(x.last) < age {
 		return x.peer, nil
 	}
-	p, err := fetchProfile(ctx, x.other, record)
+	p, err := fetchProfile(ctx, x.other)
 	if err != nil {
 		return p, fmt.Errorf("read %s: %w", x.other.URL(profileKey), err)
 	}
@@ -88,29 +83,16 @@ func (x *exchange) readPeer(ctx context.Context, record *pairing.Record) (profil
 	return p, nil
 }
 
-// fetchProfile reads the other region's profile. A new standby has none yet, but the records show its version.
-func fetchProfile(ctx context.Context, other *s3segments.Store, own *pairing.Record) (p profile, _ error) {
+// fetchProfile reads the other region's profile. A missing or damaged one is empty.
+func fetchProfile(ctx context.Context, other *s3segments.Store) (p profile, _ error) {
 	b, err := rolling.Read(ctx, other, profileKey)
 	if errors.Is(err, s3segments.ErrNotFound) {
-		peer, err := pairstore.Latest(ctx, other)
-		return profile{Decrypts: own.PairedIn > 0 && (!own.PairedWith(peer) || peer.PairedIn > 0)}, err
+		return profile{}, nil
 	}
 	if err == nil && json.Unmarshal(b, &p) != nil {
-		p = profile{Decrypts: true} // damage must neither expose the users nor stop their copy
+		return profile{}, nil
 	}
 	return p, err
-}
-
-// plain is mirror.Config.Plain. The control planes of earlier releases cannot decrypt a catalog.
-func (x *exchange) plain(ctx context.Context) (bool, error) {
-	ctx, cancel := context.WithTimeout(ctx, profileAge)
-	defer cancel()
-	record, _, err := pairstore.Published(ctx, x.own.Etcd, x.own.Name)
-	if err != nil || record.Role() == pairing.RoleNone {
-		return false, err
-	}
-	p, err := x.readPeer(ctx, record)
-	return !p.Decrypts, err
 }
 
 // run exchanges profiles until ctx ends.
@@ -148,11 +130,10 @@ func (x *exchange) publish(ctx context.Context, record *pairing.Record) error {
 	if err != nil {
 		return err
 	}
-	old, err := reconcile.TooOldForDrills(ctx, x.own.Etcd)
-	p := profile{Decrypts: len(old) == 0, CA: []byte(status.CACertificate)}
-	state := fmt.Sprint(record.Generation, p.Decrypts, status.CACertificate)
-	if err != nil || state == x.published {
-		return err
+	p := profile{Decrypts: true, CA: []byte(status.CACertificate)}
+	state := fmt.Sprint(record.Generation, " ", status.CACertificate)
+	if state == x.published {
+		return nil
 	}
 	if ring := x.ring(); ring != nil {
 		if err := ring.Refresh(ctx); err != nil { // so Decrypts is not claimed with the wrong key
@@ -166,8 +147,7 @@ func (x *exchange) publish(ctx context.Context, record *pairing.Record) error {
 	}
 	b, err := json.Marshal(p)
 	if err == nil {
-		o := rolling.Options{Policy: pairstore.RollingPolicy(x.own.Etcd, x.own.Name, rolling.Policy{})}
-		err = rolling.NewWriter(x.own.Store, profileKey, o).Write(ctx, b)
+		err = rolling.NewWriter(x.own.Store, profileKey, rolling.Options{}).Write(ctx, b)
 	}
 	if err == nil {
 		x.published = state

@@ -91,7 +91,6 @@ func (s *Service) configured(ctx context.Context, c *spec.Cluster, use func(regi
 			return err
 		}
 		defer cfg.Other.Close()
-		cfg.Mirror.Plain = (&exchange{own: cfg.Cluster, other: cfg.Other}).plain
 		if lacksKeys(c, cfg.Cluster) {
 			withholdUsers(&cfg.Mirror)
 		}

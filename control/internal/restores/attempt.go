@@ -32,7 +32,7 @@ var errReplaced = errors.New("the restore ended outside the API, and another has
 // permanent lists the errors that another attempt would not fix.
 var permanent = []error{
 	restorejob.ErrNoSpace, errReplaced, snapshot.ErrOutOfReach,
-	restore.ErrRequest, restore.ErrUnfinished, restore.ErrResharded, restore.ErrMemory, restore.ErrTooOld, restore.ErrImporting, restore.ErrDenied,
+	restore.ErrRequest, restore.ErrUnfinished, restore.ErrResharded, restore.ErrMemory, restore.ErrImporting, restore.ErrDenied,
 }
 
 // attempt is one try at a job.

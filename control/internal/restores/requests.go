@@ -5,10 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"reflect"
-	"strings"
 	"time"
 
-	"github.com/redoubtdb/redoubt/control/reconcile"
 	"github.com/redoubtdb/redoubt/control/store"
 	"github.com/redoubtdb/redoubt/control/wire"
 	"github.com/redoubtdb/redoubt/internal/base/moment"
@@ -25,12 +23,8 @@ const (
 	maxPlanners = 2
 )
 
-var (
-	// ErrNoPrimary is the error when the primary does not respond in time.
-	ErrNoPrimary = errors.New("a primary of the cluster is not responding")
-	// ErrOldControlPlane is the error when a control plane that could become the leader would ignore a job.
-	ErrOldControlPlane = errors.New("some control planes are too old for live restores")
-)
+// ErrNoPrimary is the error when the primary does not respond in time.
+var ErrNoPrimary = errors.New("a primary of the cluster is not responding")
 
 // Check returns restore.ErrRequest for a request that is invalid for any cluster.
 func Check(in wire.RestoreRequest) error {
@@ -117,19 +111,13 @@ func (s *Service) decodeBasis(ctx context.Context, c Cluster, j *job) (restore.B
 	return restorewire.DecodeBasis(b)
 }
 
-// Start asks the leader to apply a plan, or to resume it. Errors: ErrOldControlPlane, restore.ErrRequest,
-// restore.ErrUnfinished.
+// Start asks the leader to apply a plan, or to resume it. Errors: restore.ErrRequest, restore.ErrUnfinished.
 func (s *Service) Start(ctx context.Context, c Cluster, by string, b wire.RestoreBasis) (*wire.Restore, error) {
 	if b.ID == "" || b.Checksum == "" || b.Request.Resume {
 		return nil, fmt.Errorf("%w: basis must be that of a plan, unchanged", restore.ErrRequest)
 	}
 	if err := Check(b.Request); err != nil {
 		return nil, err
-	}
-	if old, err := reconcile.TooOldToRestoreLive(ctx, s.Etcd); err != nil {
-		return nil, err
-	} else if len(old) > 0 {
-		return nil, fmt.Errorf("%w: first upgrade %s", ErrOldControlPlane, strings.Join(old, ", "))
 	}
 	stored, err := s.hidePatterns(ctx, c, b)
 	if err != nil {

@@ -68,7 +68,7 @@ func (s *Service) withRestorer(ctx context.Context, c Cluster, by string, work f
 		return err
 	}
 	defer objects.Close()
-	primary := restorejob.Primary(func(ctx context.Context, shard int) (net.Conn, error) { return s.Dial(ctx, c.Name, shard, by) })
+	primary := restore.Primary{Dial: func(ctx context.Context, shard int) (net.Conn, error) { return s.Dial(ctx, c.Name, shard, by) }}
 	return work(restore.Open(clusterlog.Open(s.Etcd, objects, keys, c.Name, s.Logger), 0, primary))
 }
 

@@ -18,8 +18,6 @@ type Phrase string
 
 // Replies whose wording Redis defines.
 const (
-	UnknownCommand Phrase = "ERR unknown command"
-	WrongArity     Phrase = "ERR wrong number of arguments"
 	NoSuchDatabase Phrase = "out of range" // in reply to SELECT
 	NoSuchKey      Phrase = "ERR no such key"
 	TooManyClients Phrase = "max number of clients"
@@ -29,14 +27,6 @@ const (
 
 	ValkeyIndexExists Phrase = "in database 0 already exists"
 	CannotSkipKeys    Phrase = "SKIPINITIALSCAN cannot leave out existing keys"
-)
-
-// Replies of older versions of Redoubt, or of a shard that still has such a node.
-const (
-	LegacyNoDialects   Phrase = "Unknown argument `REDISDEFAULTS`"
-	LegacyRestoreArity Phrase = WrongArity + " for 'liverestore|"
-	LegacyNoSharding   Phrase = "does not support sharded"
-	LegacyFormatLevel  Phrase = "to read level"
 )
 
 // Replies of Redoubt that released tools recognize by their wording, which nodes must therefore keep.

@@ -12,5 +12,5 @@
 //
 // The first key sorts last. So a reader that believes the last key in a folder finds the value whichever release has
 // written it, as long as an outdated first key does not stay. A Writer therefore copies each value there until it has
-// deleted that key. Readers that know only the first key need a Policy.
+// deleted that key. Options.Notice stops readers that know only the first key.
 package rolling

@@ -162,18 +162,17 @@ func TestConcurrentWritersShareTheirKeys(t *testing.T) {
 	})
 }
 
-func TestPolicy(t *testing.T) {
+func TestNotice(t *testing.T) {
 	withBucket(t, 1000, func(t *testing.T, b *bucket) {
-		p := Policy{Notice: []byte("moved")}
-		write := NewWriter(b.Store, name, Options{Policy: func(context.Context) Policy { return p }}).Write
+		write := NewWriter(b.Store, name, Options{Notice: []byte("moved")}).Write
 		b.beat(WritesPerKey, write)
 		b.beat(4*overlap, write, b.read)
 		if got, err := b.readFirst(t.Context()); string(got) != "moved" || b.versions.Most() != WritesPerKey+overlap+1 {
 			t.Errorf("the first key has %q (%v) and %d versions", got, err, b.versions.Most())
 		}
-		p = Policy{Keep: true}
-		b.beat(2*overlap, write, b.read, b.readFirst)
-		p = Policy{}
+
+		// A writer without a notice deletes it.
+		write = b.writer()
 		var poller Poller
 		b.beat(overlap, write, func(ctx context.Context) ([]byte, error) { return poller.Read(ctx, b.Store, name) })
 		if keys := b.keys(); len(keys) != 1 {

@@ -24,18 +24,12 @@ const (
 	maxPause  = 10 * time.Second
 )
 
-// Policy says what becomes of the first key once the value has moved on. The zero value deletes it.
-type Policy struct {
-	// Keep copies every value to it, for as long as the store allows.
-	Keep bool
-	// Notice replaces its content, for readers that would draw the wrong conclusion from its absence.
-	Notice []byte
-}
-
 // Options are optional.
 type Options struct {
 	Metadata map[string]string
-	Policy   func(context.Context) Policy
+	// Notice replaces the first key's content once the value has moved on, for readers that would draw the wrong
+	// conclusion from its absence. Without one, the key is deleted.
+	Notice []byte
 	// CountEvery saves requests for a value that others rarely write. For that long, the Writer trusts its own count
 	// of the writes to a key. It still follows their move to another key within a minute.
 	CountEvery time.Duration
@@ -147,28 +141,26 @@ func (w *Writer) advance(ctx context.Context, body []byte) (int, error) {
 	return w.next, err
 }
 
-// tendFirst applies the Policy after write n. Only earlier releases depend on it, so a failure is not the write's.
-// A store may forbid deletions for good, so they are tried only after a listing.
+// tendFirst copies write n to the first key, until that is retired. Readers do not need that key, so a failure is not
+// the write's. A store may forbid deletions for good, so they are tried only after a listing.
 func (w *Writer) tendFirst(ctx context.Context, n int, body []byte, listed bool) {
-	var p Policy
-	if w.options.Policy != nil {
-		p = w.options.Policy(ctx)
+	if listed && n%WritesPerKey >= overlap {
+		w.retireFirst(ctx)
 	}
-	if !p.Keep && listed && n%WritesPerKey >= overlap {
-		w.retireFirst(ctx, p.Notice)
-	}
-	if w.first == full || w.first != hasValue && !p.Keep {
+	if w.first != hasValue {
 		return
 	}
-	if w.first = hasValue; refused(w.put(ctx, 0, strconv.Itoa(n), body)) {
-		if w.first = full; !p.Keep {
-			w.retireFirst(ctx, p.Notice)
-		}
+
+	err := w.put(ctx, 0, strconv.Itoa(n), body)
+	if refused(err) {
+		// The key takes no more versions, so its value is now stale.
+		w.first = full
+		w.retireFirst(ctx)
 	}
 }
 
-func (w *Writer) retireFirst(ctx context.Context, notice []byte) {
-	switch {
+func (w *Writer) retireFirst(ctx context.Context) {
+	switch notice := w.options.Notice; {
 	case notice == nil && w.first != absent && w.store.Delete(ctx, w.name) == nil:
 		w.first = absent
 	case notice != nil && w.first != hasNotice && w.put(ctx, 0, noticeMark, notice) == nil:

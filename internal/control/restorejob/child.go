@@ -49,9 +49,9 @@ func Serve(ctx context.Context, in io.Reader, out io.Writer, open func(*slog.Log
 func (j Job) run(ctx context.Context, c *clusterlog.Cluster, report restore.Progress) (Outcome, error) {
 	primaries := observer.New(c.Shard(0).Fence)
 	defer primaries.Close() // otherwise its registration expires
-	r := restore.Open(c, 0, Primary(func(ctx context.Context, shard int) (net.Conn, error) {
+	r := restore.Open(c, 0, restore.Primary{Dial: func(ctx context.Context, shard int) (net.Conn, error) {
 		return primaries.DialShard(ctx, c.Shard(shard).Fence, j.Actor)
-	}))
+	}})
 	if !j.Apply {
 		r.Hold = 0
 	}

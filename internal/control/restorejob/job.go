@@ -8,14 +8,11 @@
 package restorejob
 
 import (
-	"context"
 	"errors"
-	"net"
 	"slices"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/jobs/restore"
-	"github.com/redoubtdb/redoubt/node/observer"
 	"github.com/redoubtdb/redoubt/snapshot"
 )
 
@@ -43,17 +40,6 @@ type Outcome struct {
 	Result  *restore.Result `json:"result,omitempty"` // nil unless the plan was applied
 }
 
-// Primary reaches the shards by an observer's connections.
-func Primary(dial func(ctx context.Context, shard int) (net.Conn, error)) restore.Primary {
-	return restore.Primary{Dial: func(ctx context.Context, shard int) (net.Conn, error) {
-		nc, err := dial(ctx, shard)
-		if errors.Is(err, observer.ErrTooOld) {
-			err = restore.ErrTooOld
-		}
-		return nc, err
-	}}
-}
-
 // message is a line of the child's output. It has progress, a log record, or an outcome with its error.
 type message struct {
 	Progress *progress `json:"progress,omitempty"`
@@ -72,7 +58,7 @@ type progress struct {
 var kinds = []error{
 	ErrNoSpace, etcdfence.ErrNotInitialized, snapshot.ErrOutOfReach, snapshot.ErrInconsistent,
 	restore.ErrRequest, restore.ErrNoFlush, restore.ErrUnfinished, restore.ErrResharded, restore.ErrNone, restore.ErrCancelled,
-	restore.ErrMemory, restore.ErrTooOld, restore.ErrImporting, restore.ErrIndexRefused, restore.ErrDenied,
+	restore.ErrMemory, restore.ErrImporting, restore.ErrIndexRefused, restore.ErrDenied,
 }
 
 // failure is an error of the child.

@@ -55,8 +55,6 @@ type RepairResult struct {
 	Saved    string `json:"saved,omitempty"`
 	Snapshot string `json:"snapshot,omitempty"`
 	Skipped  int    `json:"entries_with_skipped_effects,omitempty"`
-	// Restart names nodes of an older version, which do not reload by themselves.
-	Restart []string `json:"restart,omitempty"`
 }
 
 // repairState is what a repair is decided on.
@@ -161,11 +159,6 @@ func (s Shard) Repair(ctx context.Context, keep etcdfence.RepairAction, progress
 		return result, fmt.Errorf("the repair failed on %s: %s", done.Node, done.Error)
 	}
 	result.Changed = true
-	for _, n := range st.nodes {
-		if !n.Repair.Supported && done.Snapshot != "" {
-			result.Restart = append(result.Restart, n.ID)
-		}
-	}
 	return result, r.confirm(ctx)
 }
 

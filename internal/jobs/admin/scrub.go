@@ -70,7 +70,7 @@ func (c Cluster) scrubMirrors(ctx context.Context, progress func(format string, 
 			switch {
 			case m.Incoming:
 			case m.Scrub == nil, m.Silent(time.Now()):
-				failed = errors.Join(failed, fmt.Errorf("the mirror to %s was not scrubbed: it is stopped, or runs an earlier version", m.Destination))
+				failed = errors.Join(failed, fmt.Errorf("the mirror to %s was not scrubbed: it is stopped", m.Destination))
 			case m.Scrub.Request < request:
 				waiting = true
 				progress("scrubbing the mirror %s: %s", m.Destination, bytesize.Size(m.Scrub.Reading).Human())

@@ -1,10 +1,9 @@
 // Package childexit tells the control plane, by exit code, whether a failed child process is worth retrying.
 //
 // The documented exit code 1 covers both an outage and, say, a corrupt input file. A child that finds Env in its
-// environment exits with one of two more precise codes instead. Scripts and older parents do not set it, and get 1.
+// environment exits with one of two more precise codes instead. Scripts do not set it, and get 1.
 //
-// The child can be an older version than its parent, because the program's file may have been replaced. Then
-// the message decides (legacy.go). It also tells a crash, which is retried, from a usage error.
+// The message only tells a crash, which is retried, from a usage error.
 package childexit
 
 import (
@@ -61,8 +60,5 @@ var crashReport = regexp.MustCompile(`(?m)^(panic|fatal error|runtime|SIG[A-Z]+)
 
 // IsPermanent reports whether a child that was started with Env would fail in the same way again.
 func IsPermanent(code int, message string) bool {
-	if code == failed {
-		return isPermanentLegacyMessage(message)
-	}
 	return code == usage && !crashReport.MatchString(message) || code == missingOrDamaged || code == failedPermanent
 }

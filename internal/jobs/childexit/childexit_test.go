@@ -41,11 +41,3 @@ func TestOtherParentsGetTheDocumentedCode(t *testing.T) {
 		t.Errorf("exit code %d", got)
 	}
 }
-
-func TestMessageDecidesForOlderChildren(t *testing.T) {
-	for message, want := range map[string]bool{"/dev/fd/3: rdb: corrupt file: it ends early": true, "etcd did not respond": false} {
-		if IsPermanent(failed, message) != want {
-			t.Errorf("%q: want permanent: %t", message, want)
-		}
-	}
-}

@@ -20,10 +20,7 @@ import (
 // requestTimeout bounds a request to a shard, including a failover.
 const requestTimeout = 30 * time.Second
 
-var (
-	errTooOld = errors.New("its version does not support exports: upgrade the cluster first")
-	errNoStop = errors.New("nothing was canceled, because no switch has stopped writes. A --switch that is still waiting for its target continues: interrupt that command")
-)
+var errNoStop = errors.New("nothing was canceled, because no switch has stopped writes. A --switch that is still waiting for its target continues: interrupt that command")
 
 // Cluster is the source of an export.
 type Cluster struct {
@@ -83,9 +80,6 @@ func (c Cluster) export(ctx context.Context, shard clusterlog.Shard, args ...str
 		reply, err = conn.Do(slices.Insert(args, 0, "EXPORT")...)
 		return err
 	})
-	if respreply.UnknownCommand.In(err) {
-		err = errTooOld
-	}
 	if err != nil {
 		err = fmt.Errorf("the primary of shard %d: %w", shard.Number, err)
 	}

@@ -97,16 +97,13 @@ func (c *client) whileAuthorized(ctx context.Context, transfer func() error) err
 }
 
 // checkRights requires a user who may run PSYNC and read all keys. With the option REVIEW, the primary audits only
-// a refusal. Older nodes ignore options.
+// a refusal.
 func (c *client) checkRights(ctx context.Context, options ...string) error {
 	return c.askPrimary(ctx, func(conn *wire.Conn) error {
 		if err := c.login.send(conn); err != nil {
 			return err
 		}
 		reply, err := conn.Do(append([]string{"PSYNC", "EXPORT", c.nc.RemoteAddr().String()}, options...)...)
-		if respreply.Code(err) == "ERR" {
-			return respreply.Error("ERR the primary: " + errTooOld.Error())
-		}
 		// Without a password, the cluster relies on its bind address or on client certificates, which this port must not bypass.
 		if err == nil && reply.String() != "OK" && !localOrCertified(c.nc) {
 			return errOpenUser

@@ -19,14 +19,11 @@ import (
 // attempt is the import from one look at the committed positions until something breaks for good.
 type attempt struct {
 	*importer
-	sources  []*source
-	out      []*sink.Session // one for each shard
-	from     stored          // nil: the copy begins anew
-	underWay bool            // when the attempt began
-	// olderNodes: a primary takes neither catalogs of indexes nor the dialect of valkey-json.
-	olderNodes  bool
-	formatLevel int    // the lowest of the shards
-	ownIndexes  string // the cluster's catalog from before the import
+	sources    []*source
+	out        []*sink.Session // one for each shard
+	from       stored          // nil: the copy begins anew
+	underWay   bool            // when the attempt began
+	ownIndexes string          // the cluster's catalog from before the import
 	// switching is set during a try at the switch.
 	switching atomic.Bool
 }
@@ -251,7 +248,7 @@ func (a *attempt) checkRoom(v *survey) error {
 
 // send hands a source's batch to a shard, with the position that it leads to.
 func (a *attempt) send(ctx context.Context, s *source, shard int, b *sink.Batch, p position, committed func()) error {
-	p.Address, p.Keys, p.Slots, p.Sources, p.Skipped = s.Address, s.keys.Load(), s.slots, len(a.sources), s.left.Count() > 0 || s.catalogUnsent.Load()
+	p.Address, p.Keys, p.Slots, p.Sources, p.Skipped = s.Address, s.keys.Load(), s.slots, len(a.sources), s.left.Count() > 0
 	a.meter.bytes.Add(int64(b.Size()))
 	return a.out[shard].Send(ctx, s.name, p.String(), b, committed)
 }

@@ -206,10 +206,7 @@ func (f *follower) translate(ctx context.Context, args [][]byte) (err error) {
 	if !f.valkeyJSON {
 		return f.add(ctx, args)
 	}
-	commands, ok := command.FromValkeyJSON(args, f.a.olderNodes)
-	if !ok {
-		return refusef("%.40q of key %.100q may have another result in valkey-json: upgrade the cluster's nodes, and run the import again", args[0], args[1])
-	}
+	commands := command.FromValkeyJSON(args)
 	if len(commands) > 1 {
 		if plan, err := f.splitter.Split(f.db, args); err == nil && plan.Spans {
 			f.a.warnOfSpan(strings.ToUpper(string(args[0])), plan)

@@ -9,7 +9,6 @@ import (
 
 	"github.com/redoubtdb/redoubt/internal/dataset/sourceindex"
 	"github.com/redoubtdb/redoubt/internal/jobs/importer/wire"
-	"github.com/redoubtdb/redoubt/internal/storage/level"
 	"github.com/redoubtdb/redoubt/snapshot/rdb"
 )
 
@@ -28,18 +27,12 @@ func (im *importer) skipsIndexes() bool { return im.SkipUnsupported || im.SkipUn
 
 // readCatalogs gives each source the catalog of the position at which it resumes. It comes before the sessions run.
 func (a *attempt) readCatalogs() error {
-	a.formatLevel = level.Newest
 	for shard, out := range a.out {
 		catalogs, err := out.Catalogs()
 		if err != nil {
 			return a.target.at(shard, err)
 		}
-		at, err := out.Level()
-		if err != nil {
-			return a.target.at(shard, err)
-		}
-		a.formatLevel = min(a.formatLevel, at)
-		if a.olderNodes = a.olderNodes || catalogs == nil; shard == 0 {
+		if shard == 0 {
 			a.ownIndexes = catalogs[sourceindex.Own]
 		}
 		for _, s := range a.sources {
@@ -61,21 +54,13 @@ func (f *follower) changeIndexes(change func(*sourceindex.Catalog)) ([][]byte, e
 	x := &f.s.indexes
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	if change(&x.catalog); !f.a.olderNodes {
-		x.catalog.LimitTo(f.a.formatLevel)
-	}
+	change(&x.catalog)
 	text, skipped := x.catalog.String(), x.catalog.Unsupported()
-	if f.a.olderNodes && text != "" {
-		if names, _ := x.catalog.Names(); names != nil {
-			skipped = append(skipped, fmt.Sprintf("the search indexes %.100q (not all nodes support them yet; %s)", names, level.Advice()))
-		}
-		f.s.catalogUnsent.Store(true)
-	}
 	if skipped != nil && !f.a.skipsIndexes() {
 		return nil, sourceindex.UnsupportedError(skipped)
 	}
 	f.a.skipIndexes(f.s, skipped)
-	if text == x.sent || f.a.olderNodes {
+	if text == x.sent {
 		return nil, nil
 	}
 	x.sent = text

@@ -1,9 +1,7 @@
 package importer
 
 import (
-	"bytes"
 	"fmt"
-	"net"
 	"strings"
 	"testing"
 
@@ -17,7 +15,6 @@ func TestDefinitionsFollowTheImport(t *testing.T) {
 	s := newSite(t)
 	t.Run("one shard", func(t *testing.T) { t.Parallel(); definitionsFollow(t, s, s.cluster(t)) })
 	t.Run("three shards", func(t *testing.T) { t.Parallel(); definitionsFollow(t, s, s.sharded(t).primaries...) })
-	t.Run("older node", func(t *testing.T) { t.Parallel(); olderNode(t, s.cluster(t), startJSONSource(t, s.cluster(t))) })
 }
 
 func definitionsFollow(t *testing.T, s *site, shards ...*peer) {
@@ -85,22 +82,4 @@ func definitionsFollow(t *testing.T, s *site, shards ...*peer) {
 	if notes := fmt.Sprint(begin(t, c).switched().Notes); !strings.Contains(notes, `"shapes" (a copy by SCAN`) || !strings.Contains(notes, dialectAdvice) {
 		t.Errorf("notes: %s", notes)
 	}
-}
-
-// olderNode gets the syntax error with which an older node answers IMPORT STATUS INDEXES, and then upgrades it.
-func olderNode(t *testing.T, to *peer, from *jsonSource) {
-	from.await("FT.CREATE index SCHEMA n NUMERIC", "OK")
-	from.do(`JSON.SET k $ ["a"]`)
-	c := Config{Sources: []Server{from.front}, WritersStopped: true, Target: to.tapped(func(_ net.Conn, sent []byte) {
-		copy(sent, bytes.ReplaceAll(sent, []byte("INDEXES"), []byte("UNKNOWN")))
-	})}
-	begin(t, c).refused(`["index"] (not all nodes support them yet; if all nodes are upgraded, wait`)
-	c.SkipUnsupportedIndexes = true
-	r := begin(t, c).reach(PhaseFollowing)
-	from.write(`JSON.SET k $ [""]`, "JSON.CLEAR k $[0]")
-	r.refused("valkey-json: upgrade")
-	c.Target = to.Server
-	begin(t, c).switched()
-	to.want("FT._LIST", "index")
-	to.want("JSON.GET k", `[""]`)
 }

@@ -67,7 +67,7 @@ func (st *shardState) read(ctx context.Context, s *targetShard) (err error) {
 		return refusef("%w", err)
 	}
 	if wire.Refused(err) {
-		return refusef("%w; an import needs a user that may run all commands, and nodes that support it: upgrade older ones", err)
+		return refusef("%w; an import needs a user that may run all commands", err)
 	}
 	if err == nil {
 		st.info, err = st.conn.Info()

@@ -29,8 +29,7 @@ type source struct {
 	left   *leftout.List // nil: nothing may be left out
 	recent recentKeys
 
-	indexes       sourceIndexes
-	catalogUnsent atomic.Bool // so the next importer cannot resume
+	indexes sourceIndexes
 
 	lost   atomic.Bool  // its link is broken
 	keys   atomic.Int64 // that it has

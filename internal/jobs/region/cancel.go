@@ -44,5 +44,5 @@ func (r *Region) awaitResumption(ctx context.Context, o Options, cancelled *pair
 		return ctx.Err()
 	}
 	return pairing.Refuse("the cancellation is recorded, but the primary region has not confirmed that it accepts writes; " +
-		"its mirror may be stopped, or run an older version. Run `redoubt switchover --cancel` there")
+		"its mirror may be stopped. Run `redoubt switchover --cancel` there")
 }

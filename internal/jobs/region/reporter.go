@@ -93,7 +93,7 @@ func (r *Region) publishReport(ctx context.Context, own *pairing.Record, report 
 	ctx, cancel := context.WithTimeout(ctx, readTimeout)
 	defer cancel()
 	c := r.cfg.Cluster
-	return errors.Join(pairstore.PublishReport(ctx, c.Etcd, c.Name, own, report), r.own.PutReport(ctx, c.Etcd, report))
+	return errors.Join(pairstore.PublishReport(ctx, c.Etcd, c.Name, own, report), r.own.PutReport(ctx, report))
 }
 
 // fetcher copies the other region's report to etcd, where it outlives that region. It is for one goroutine.

@@ -12,7 +12,7 @@ var errReplaced = errors.New("the restore has ended in another process, and anot
 // changes nothing. The result is valid with an error, too, but may lack the last batch; if its state is
 // Unfinished, Restorer.Resume continues.
 //
-// Errors: ErrUnfinished, ErrResharded, ErrCancelled, ErrMemory, ErrTooOld, ErrImporting, ErrDenied, ErrIndexRefused.
+// Errors: ErrUnfinished, ErrResharded, ErrCancelled, ErrMemory, ErrImporting, ErrDenied, ErrIndexRefused.
 func (p *Plan) Apply(ctx context.Context, progress Progress) (Result, error) {
 	a := &applying{Plan: p, sharded: p.Summary.Basis.Sharded(), progress: progress.orNone(), records: records{}}
 	a.result.Status = Status{Basis: p.Summary.Basis, Steps: p.Summary.Steps()}

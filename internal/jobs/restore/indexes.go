@@ -58,9 +58,7 @@ func (a *applying) createIndexes(ctx context.Context) (refused, err error) {
 // define creates an alias, or an index exactly as it was stored, whatever the node's module-dialect.
 func (l *link) define(create []string) error {
 	if create[0] == "FT.CREATE" {
-		if _, err := l.conn.Do(slices.Concat(create[:2], []string{schema.RedisDefaults}, create[2:])...); !respreply.LegacyNoDialects.In(err) {
-			return err
-		}
+		create = slices.Concat(create[:2], []string{schema.RedisDefaults}, create[2:])
 	}
 	_, err := l.conn.Do(create...)
 	return err

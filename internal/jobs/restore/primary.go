@@ -19,7 +19,7 @@ import (
 // Primary says how to reach the shards' primaries.
 type Primary struct {
 	// Dial connects to the node that is a shard's primary at that moment. Its errors are retried, unless they wrap
-	// ErrDenied or ErrTooOld.
+	// ErrDenied.
 	Dial           func(ctx context.Context, shard int) (net.Conn, error)
 	User, Password string // both empty: no login
 	Name           string // of the client, as the log records it; default "redoubt-restore"
@@ -66,11 +66,6 @@ func (l *link) naming(request ...string) []string {
 		return append(request, "SHARD", strconv.Itoa(l.shard))
 	}
 	return request
-}
-
-// knowsNoShards reports whether an error comes from a version that cannot restore into a sharded cluster.
-func knowsNoShards(err error) bool {
-	return respreply.Code(err) == "ERR" && (respreply.LegacyRestoreArity.In(err) || respreply.LegacyNoSharding.In(err))
 }
 
 func (l *link) close() {
@@ -142,7 +137,7 @@ func explain(err error) error {
 		return f.error
 	}
 	switch code := respreply.Code(err); {
-	case errors.Is(err, ErrDenied), errors.Is(err, ErrTooOld):
+	case errors.Is(err, ErrDenied):
 		return err
 	case code == "NOAUTH", code == "WRONGPASS", code == "NOPERM", code == "DENIED":
 		return fmt.Errorf("%w: %w", ErrDenied, err)
@@ -158,14 +153,8 @@ func explain(err error) error {
 		return ErrUnfinished
 	case code == "RESHARDED":
 		return ErrResharded
-	case knowsNoShards(err):
-		return fmt.Errorf("%w (the primary's version cannot restore into a sharded cluster)", ErrTooOld)
 	case code == "NORESTORE": // the status says why
 		return nil
-	case respreply.UnknownCommand.In(err):
-		return fmt.Errorf("%w: upgrade them first", ErrTooOld)
-	case code == "ERR" && respreply.LegacyFormatLevel.In(err):
-		return fmt.Errorf("%w (%w)", ErrTooOld, err)
 	case wire.Refused(err):
 		return fmt.Errorf("the primary refused the restore: %w", err)
 	}
@@ -189,9 +178,6 @@ type tail struct {
 
 func (l *link) state() (shardState, error) {
 	reply, err := l.conn.Do(l.naming("LIVERESTORE", "STATUS")...)
-	if knowsNoShards(err) { // it may still have a restore from before the cluster was sharded
-		reply, err = l.conn.Do("LIVERESTORE", "STATUS")
-	}
 	if err != nil {
 		return shardState{}, err
 	}

@@ -28,8 +28,6 @@ var (
 	ErrCancelled = errors.New("the restore was cancelled")
 	// ErrMemory means that the next key would exceed maxmemory. The restore can be resumed.
 	ErrMemory = errors.New("the next key does not fit in maxmemory")
-	// ErrTooOld means that the shard has, or recently had, a node that does not support restores.
-	ErrTooOld = errors.New("not all nodes of the shard support restores yet")
 	// ErrImporting means that the cluster accepts no writes until its import ends.
 	ErrImporting = errors.New("the cluster is importing from another server: finish or abort the import first")
 	// ErrIndexRefused means that the keys were restored, but the primary has refused to create an index or alias.

@@ -11,10 +11,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/redoubtdb/redoubt/internal/base/respreply"
 	"github.com/redoubtdb/redoubt/internal/crypto/masterkey"
 	"github.com/redoubtdb/redoubt/internal/history/clusterlog"
-	"github.com/redoubtdb/redoubt/internal/storage/level"
 	"github.com/redoubtdb/redoubt/internal/test/bubble"
 	"github.com/redoubtdb/redoubt/internal/test/sim/fabric"
 	"github.com/redoubtdb/redoubt/internal/test/sim/mems3"
@@ -346,16 +344,6 @@ func TestClientsHearOfRestoredKeys(t *testing.T) {
 			t.Errorf("heard %q", heard)
 		}
 	})
-}
-
-func TestRefusalsOfOlderShards(t *testing.T) {
-	row := command.Command{Level: command.AtLevel(level.Restores)}
-	for _, reply := range []string{
-		"ERR wrong number of arguments for 'liverestore|begin' command", "ERR the cluster is sharded, and LIVERESTORE does not support sharded clusters",
-		"ERR unknown command 'LIVERESTORE', with args beginning with: 'STATUS'", row.CheckLevel(nil, level.Scripts).Error(),
-	} {
-		wantError(t, explain(respreply.Error(reply)), ErrTooOld)
-	}
 }
 
 func TestRequestCheck(t *testing.T) {

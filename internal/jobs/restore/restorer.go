@@ -44,7 +44,7 @@ func Open(c *clusterlog.Cluster, shard int, p Primary) *Restorer {
 
 // Plan makes the plan for a request. It changes nothing. The caller closes the plan.
 //
-// Errors: ErrRequest, ErrUnfinished, ErrNoFlush, ErrTooOld, ErrImporting, ErrDenied, snapshot.ErrOutOfReach,
+// Errors: ErrRequest, ErrUnfinished, ErrNoFlush, ErrImporting, ErrDenied, snapshot.ErrOutOfReach,
 // snapshot.ErrInconsistent.
 func (r *Restorer) Plan(ctx context.Context, req Request, progress Progress) (*Plan, error) {
 	if err := req.Check(); err != nil {

@@ -42,8 +42,6 @@ type Config struct {
 	Control, Server *s3segments.Store
 	// Extra returns more values for the catalog. It is called every second, and may be nil.
 	Extra func(context.Context) (map[string]string, error)
-	// Plain reports whether the catalog must stay readable without the master key. It is called like Extra.
-	Plain func(context.Context) (bool, error)
 	// Retention is the destination's. The zero value is DefaultRetention.
 	Retention Retention
 	// TempDir holds one file of a snapshot at a time. Empty: the system's temporary directory.

@@ -7,7 +7,6 @@ import (
 	"fmt"
 
 	"github.com/redoubtdb/redoubt/internal/bucket/rolling"
-	"github.com/redoubtdb/redoubt/internal/region/pairing/pairstore"
 	"github.com/redoubtdb/redoubt/s3segments"
 	"github.com/redoubtdb/redoubt/snapshot"
 )
@@ -30,8 +29,7 @@ type Heartbeat struct {
 }
 
 func newHeartbeatWriter(cfg Config) *rolling.Writer {
-	policy := pairstore.RollingPolicy(cfg.Source.Etcd, cfg.Source.Name, rolling.Policy{Notice: []byte(movedNotice)})
-	return rolling.NewWriter(cfg.To, heartbeatKey, rolling.Options{Policy: policy})
+	return rolling.NewWriter(cfg.To, heartbeatKey, rolling.Options{Notice: []byte(movedNotice)})
 }
 
 // ReadHeartbeat returns the last report that has reached a bucket, or nil.

@@ -93,12 +93,6 @@ func (c Catalog) hidden() bool {
 // copySettings replaces the catalog's Content as a whole, so a removal is copied like any other change.
 func (d *destination) copySettings(ctx context.Context) error {
 	encrypt := d.Source.Keys.MasterKey() != ""
-	if encrypt && d.Plain != nil {
-		plain, err := d.Plain(ctx)
-		if encrypt = !plain; err != nil {
-			return err
-		}
-	}
 	return d.update(ctx, catalogAge, func(c *Catalog) error {
 		now, etcd, err := d.readContent(ctx)
 		if err != nil {
@@ -133,7 +127,7 @@ func (d *destination) warnIfExposed(ctx context.Context, now Content) {
 		return
 	}
 	if key, _ := newestKey(ctx, d.Source.Store, 0); key.Generation > 0 {
-		d.log.Warn("password hashes are readable in the mirror: pass --encryption-key, or upgrade the other region's control planes")
+		d.log.Warn("password hashes are readable in the mirror: pass --encryption-key")
 	}
 }
 

@@ -2,7 +2,6 @@ package mirror
 
 import (
 	"bytes"
-	"context"
 	"slices"
 	"testing"
 
@@ -40,9 +39,11 @@ func TestPlainCatalogsAreReplaced(t *testing.T) {
 		a.useKey(keytest.File(t))
 		a.rotate()
 		a.set("users/app", "#hash")
-		plain := true
-		copier := New(Config{Source: a.Cluster, To: b.remote, Plain: func(context.Context) (bool, error) { return plain, nil }})
-		for _, plain = range []bool{true, false, true, false} {
+		for _, plain := range []bool{true, false, true, false} {
+			copier := New(Config{Source: a.Cluster, To: b.remote})
+			if plain {
+				copier = a.copier(b) // it lacks the master key
+			}
 			for range 2 * keptNumbers {
 				must(t, copier.Flush(t.Context()))
 			}

@@ -2,7 +2,6 @@ package mover
 
 import (
 	"context"
-	"errors"
 	"maps"
 	"net"
 	"slices"
@@ -67,7 +66,7 @@ func (mv *Mover) glance(ctx context.Context, addresses []string) (portFails, lin
 			mu.Lock()
 			defer mu.Unlock()
 			portFails = portFails || len(failed) > 0
-			if err != nil && !errors.Is(err, peer.ErrUnknownRoute) { // an earlier version has answered
+			if err != nil {
 				unanswered = append(unanswered, m.Name)
 			}
 		})

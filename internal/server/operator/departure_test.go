@@ -20,7 +20,7 @@ func departureOfA() *departure {
 	}
 	for _, name := range []string{"a", "b"} {
 		d.survey.Machines = append(d.survey.Machines, roster.Machine{ID: name, Name: name, Address: name})
-		d.survey.Statuses[name] = roster.Status{Settings: &roster.Settings{Preflight: true}}
+		d.survey.Statuses[name] = roster.Status{Settings: &roster.Settings{}}
 		d.fleet.Hosts[name] = fleet.Host{ID: name, AZ: name, Memory: 1 << 30, FirstPort: 1, LastPort: 9, Engines: []string{"v1"}}
 	}
 	d.server = d.survey.Machines[0]

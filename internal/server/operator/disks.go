@@ -2,7 +2,6 @@ package operator
 
 import (
 	"context"
-	"errors"
 	"time"
 
 	"github.com/redoubtdb/redoubt/internal/history/rescue"
@@ -24,7 +23,7 @@ func (in *Installation) OldDisks(ctx context.Context) (all []rescue.Disk, skippe
 		var disks []rescue.Disk
 		var err error
 		switch {
-		case m.ID == in.State.Self.ID: // its supervisor may be older than this command
+		case m.ID == in.State.Self.ID:
 			disks, err = member.ReadOldDisks(ctx, in.Dir)
 		case up || upAgain:
 			asking, cancel := context.WithTimeout(ctx, diskTimeout)
@@ -33,9 +32,7 @@ func (in *Installation) OldDisks(ctx context.Context) (all []rescue.Disk, skippe
 		default:
 			skipped = append(skipped, m.Name)
 		}
-		if errors.Is(err, peer.ErrUnknownRoute) {
-			skipped = append(skipped, m.Name)
-		} else if err != nil {
+		if err != nil {
 			disks = []rescue.Disk{{Name: "the old etcd data", Error: err.Error()}}
 		}
 		for _, d := range disks {

@@ -57,21 +57,11 @@ const nothingRestarts = "Nothing restarts."
 // no restart. The result is nil, unless restarts are due that must wait for Apply.
 func (in *Installation) previewRevision(ctx context.Context, s roster.Survey, was, next home.Secrets, live bool, p Preview) (left *Outcome, err error) {
 	from, to := was.Amend(in.State.Shared), next.Amend(in.State.Shared)
-	if p.DryRun {
-		err = requireChecks(s, aDryRun)
-	} else if len(to.Former()) > 0 && to.FormerAddresses != from.FormerAddresses {
-		err = requireChecks(s, "a second endpoint address")
-	}
-	if err != nil {
-		return nil, err
-	}
 	outlooks, err := in.preflight(ctx, s, peer.Proposal{Next: &next})
 	if err != nil {
 		return nil, err
 	}
-	deferred := deferServers(s, func(m roster.Machine) bool {
-		return outlooks[m.ID].Server || s.Up(m) && !checksChanges(s, m) && from != to
-	})
+	deferred := deferServers(s, func(m roster.Machine) bool { return outlooks[m.ID].Server })
 	urgent := undeferrable(was.Amendments, next.Amendments, in.State.Shared)
 	if deferred != "" && urgent != "" {
 		return nil, roster.Refusef("%s first. These restarts cannot be deferred, because %s", deferred, urgent)
@@ -167,17 +157,13 @@ func describeAddresses(was, next home.Shared) (effects []string) {
 // clusters that restart.
 func describeRestarts(s roster.Survey, outlooks map[string]peer.Outlook, all fleet.Overview) (effects, clusters []string) {
 	var servers, relays, notes []string
-	unknown := false
 	for _, m := range s.Machines {
-		o, answered := outlooks[m.ID]
+		o := outlooks[m.ID]
 		switch {
 		case m.Removing:
 			continue
 		case !s.Up(m):
 			notes = append(notes, fmt.Sprintf("Server %s is down, and was not checked. It adopts the change when it returns.", m.Name))
-			continue
-		case !answered:
-			unknown, notes = true, append(notes, fmt.Sprintf("Server %s runs an earlier version, and was not checked. It and its nodes may restart.", m.Name))
 			continue
 		case o.NoBucket != "":
 			notes = append(notes, fmt.Sprintf("Server %s cannot read the bucket, with or without the change: %s.", m.Name, o.NoBucket))
@@ -208,7 +194,7 @@ func describeRestarts(s roster.Survey, outlooks map[string]peer.Outlook, all fle
 	list("Servers restart one at a time, with planned failovers", servers)
 	list("Relays restart, which closes their clients' connections", relays)
 	list("Clusters restart one node at a time", clusters)
-	if len(effects) == 0 && !unknown {
+	if len(effects) == 0 {
 		effects = []string{nothingRestarts}
 	}
 	return append(effects, notes...), clusters

@@ -7,7 +7,6 @@ import (
 
 	"github.com/redoubtdb/redoubt/internal/server/home"
 	"github.com/redoubtdb/redoubt/internal/server/peer"
-	"github.com/redoubtdb/redoubt/internal/server/roster"
 )
 
 func TestDescribeRestarts(t *testing.T) {
@@ -18,7 +17,6 @@ func TestDescribeRestarts(t *testing.T) {
 	}{
 		{outlooks{"a": {}, "b": {}}, "", `^Nothing restarts\.$`},
 		{outlooks{"a": {}}, "b", `^Nothing restarts\. Server b is down`},
-		{outlooks{"a": {}}, "", `^Server b runs an earlier version`},
 		{outlooks{"a": {Server: true, Relay: true}, "b": {Server: true}}, "", `^Servers .*: a, b\. Relays .*: a\.$`},
 		{outlooks{"a": {Server: true, Nodes: true}, "b": {}}, "", `^Servers .*: a\. Clusters .*: shop\.$`},
 	} {
@@ -28,22 +26,6 @@ func TestDescribeRestarts(t *testing.T) {
 		if got := strings.Join(effects, " "); !regexp.MustCompile(c.want).MatchString(got) {
 			t.Errorf("%q does not match %s", got, c.want)
 		}
-	}
-}
-
-func TestOlderServerRefusesWhatItWouldIgnore(t *testing.T) {
-	s, in := departureOfA().survey, Installation{State: home.State{Shared: home.Shared{EndpointAddress: "old"}}}
-	s.Statuses["b"].Settings.Preflight = false
-	renamed := home.Secrets{Amendments: home.Amendments{Settings: in.State.Shared.Readdress("new").AddressSettings()}}
-	for dryRun, next := range map[bool]home.Secrets{true: {}, false: renamed} {
-		_, err := in.previewRevision(t.Context(), s, home.Secrets{}, next, false, Preview{DryRun: dryRun})
-		if !roster.IsRefusal(err) || !strings.Contains(err.Error(), "server b runs an earlier version") {
-			t.Errorf("got %v", err)
-		}
-	}
-	delete(s.Statuses, "b")
-	if err := requireChecks(s, aDryRun); err != nil {
-		t.Errorf("a server that is down: %v", err)
 	}
 }
 

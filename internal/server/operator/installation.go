@@ -194,9 +194,6 @@ func (in *Installation) restartLocked(ctx context.Context, s roster.Survey, m ro
 	if !s.Up(m) {
 		return status, fmt.Errorf("server %s does not answer: run `systemctl restart redoubt-server` on that machine", m.Name)
 	}
-	if !checksChanges(s, m) {
-		in.report("server " + m.Name + " runs an earlier version, which does not check its files before a restart")
-	}
 
 	err = in.requestRestart(ctx, m, s.Statuses[m.ID])
 	if roster.IsRefusal(err) {

@@ -2,7 +2,6 @@ package operator
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -43,9 +42,8 @@ func (in *Installation) tryOptions(ctx context.Context, s roster.Survey, was, ne
 		}
 		limited, cancel := context.WithTimeout(ctx, readyTimeout)
 		_, err := peer.TryOptions.Call(limited, in.peers, m, trial)
-		if cancel(); errors.Is(err, peer.ErrUnknownRoute) {
-			return roster.Refusef("server %s runs an earlier version: upgrade it first", m.Name)
-		} else if err != nil {
+		cancel()
+		if err != nil {
 			return fmt.Errorf("server %s: %w", m.Name, err)
 		}
 	}

@@ -15,12 +15,11 @@ import (
 // preflightTimeout covers a server's requests to the bucket, and the start of a program on a busy machine.
 const preflightTimeout = 90 * time.Second
 
-// preflight tries a proposal on all running servers of a survey at once. The result, by machine ID, lacks those whose
-// version cannot try it.
+// preflight tries a proposal on all running servers of a survey at once. The result is by machine ID.
 func (in *Installation) preflight(ctx context.Context, s roster.Survey, p peer.Proposal) (map[string]peer.Outlook, error) {
 	ctx, cancel := context.WithTimeout(ctx, preflightTimeout)
 	defer cancel()
-	asked := slices.DeleteFunc(slices.Clone(s.Machines), func(m roster.Machine) bool { return !s.Up(m) || m.Removing || !checksChanges(s, m) })
+	asked := slices.DeleteFunc(slices.Clone(s.Machines), func(m roster.Machine) bool { return !s.Up(m) || m.Removing })
 	answers, errs := make([]peer.Outlook, len(asked)), make([]error, len(asked))
 	var all sync.WaitGroup
 	for i, m := range asked {
@@ -40,23 +39,6 @@ func (in *Installation) preflight(ctx context.Context, s roster.Survey, p peer.P
 	return outlooks, errors.Join(errs...)
 }
 
-func checksChanges(s roster.Survey, m roster.Machine) bool {
-	settings := s.Statuses[m.ID].Settings
-	return settings != nil && settings.Preflight
-}
-
-// requireChecks refuses what a running server is too old for.
-func requireChecks(s roster.Survey, what string) error {
-	for _, m := range s.Machines {
-		if s.Up(m) && !m.Removing && !checksChanges(s, m) {
-			return roster.Refusef("server %s runs an earlier version, which does not support %s: upgrade it first", m.Name, what)
-		}
-	}
-	return nil
-}
-
-const aDryRun = "a dry run"
-
 // CheckRestart is the dry run of Restart.
 func (in *Installation) CheckRestart(ctx context.Context, name string) error {
 	return in.exclusively(ctx, "the check", name, roster.Survey.CheckRestart, func(s roster.Survey, m roster.Machine) error {
@@ -65,7 +47,7 @@ func (in *Installation) CheckRestart(ctx context.Context, name string) error {
 		}
 		s.Machines = []roster.Machine{m}
 		_, err := in.preflight(ctx, s, peer.Proposal{Restart: true})
-		return errors.Join(err, requireChecks(s, aDryRun))
+		return err
 	})
 }
 

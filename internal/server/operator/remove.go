@@ -20,9 +20,6 @@ func (in *Installation) Remove(ctx context.Context, name string, force bool, p P
 	var d departure
 	evacuate := false
 	err := in.checkRemoval(ctx, name, force, func(found departure) error {
-		if err := requireChecks(found.survey, aDryRun); err != nil && p.DryRun {
-			return err
-		}
 		d, evacuate = found, !force && !found.server.Removing && found.checkSuccessors() != nil
 		if p.Show(d.describeRemoval(force)); p.DryRun || evacuate {
 			return nil

@@ -65,7 +65,7 @@ func (in *Installation) Set(ctx context.Context, c Change, p Preview) (o Outcome
 		settings, err = c.settingsFor(was.Amend(in.State.Shared))
 	}
 	if err == nil {
-		settings, err = completeWebhook(s, was.Amendments, settings)
+		settings, err = completeWebhook(was.Amendments, settings)
 	}
 	if err == nil && dropsKey {
 		err = in.checkOwnCredentials(ctx, s)
@@ -136,7 +136,7 @@ func (in *Installation) audit(ctx context.Context, action, resource string) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), timing.EtcdTimeout)
 	defer cancel()
 	_, err := peer.Audit.Call(ctx, in.peers, in.State.Self, audit.Event{Action: action, Actor: in.Actor, Resource: resource})
-	if err != nil && !errors.Is(err, peer.ErrUnknownRoute) {
+	if err != nil {
 		in.report("warning: the change is not in the audit log: " + err.Error())
 	}
 }

@@ -75,6 +75,10 @@ func (u upgrade) prepare(ctx context.Context) (upgradeFacts, error) {
 	if err != nil {
 		return f, err
 	}
+	err = f.checkReleases()
+	if err != nil {
+		return f, err
+	}
 	installed, err := u.site.installedVersions(ctx, f.survey)
 	if err != nil {
 		return f, err
@@ -190,9 +194,6 @@ func (in *Installation) installedVersions(ctx context.Context, s roster.Survey) 
 
 	installed := map[string]string{}
 	for _, m := range s.Machines {
-		if !checksChanges(s, m) {
-			continue
-		}
 		limited, cancel := context.WithTimeout(ctx, preflightTimeout)
 		_, err := peer.Preflight.Call(limited, in.peers, m, peer.Proposal{Next: &question, Restart: true})
 		cancel()

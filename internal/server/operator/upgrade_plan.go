@@ -230,14 +230,14 @@ func (f upgradeFacts) rollsOut(cluster string) bool {
 }
 
 // checkPlan refuses an upgrade that could not finish. installed has the version of each server's installed program by
-// machine ID, which is "" if that is too old to say. It lacks the servers that are too old to ask it.
+// machine ID, which is "" if that is too old to say.
 func (f upgradeFacts) checkPlan(installed map[string]string) error {
 	var errs []error
 	for _, m := range f.survey.Machines {
-		switch version, asked := installed[m.ID]; {
+		switch version := installed[m.ID]; {
 		case spec.CompareEngines(f.version(m), f.target) > 0:
 			errs = append(errs, fmt.Errorf("server %s runs %s, which is newer than this program: install that version here", m.Name, f.version(m)))
-		case asked && version != f.target:
+		case version != f.target:
 			errs = append(errs, fmt.Errorf("server %s has %s installed, but this program is %s: install the same package on all servers",
 				m.Name, cmp.Or(version, "an earlier release"), f.target))
 		}
@@ -253,9 +253,6 @@ func (f upgradeFacts) describe() []string {
 	var names, notes []string
 	for _, m := range f.outdated() {
 		names = append(names, m.Name)
-		if !checksChanges(f.survey, m) {
-			notes = append(notes, fmt.Sprintf("Server %s runs an earlier version, so its package and its files were not checked.", m.Name))
-		}
 		if f.survey.Role(m) == roster.Voter && len(f.survey.With(roster.Voter)) == 1 {
 			notes = append(notes, fmt.Sprintf("Writes pause while %s restarts, because it is etcd's only voter.", m.Name))
 		}

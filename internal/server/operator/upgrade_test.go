@@ -12,6 +12,7 @@ import (
 	"github.com/redoubtdb/redoubt/control/wire"
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/health"
+	"github.com/redoubtdb/redoubt/internal/region/pairing/fitness"
 	"github.com/redoubtdb/redoubt/internal/server/roster"
 	"github.com/redoubtdb/redoubt/internal/telemetry/condition"
 	"github.com/redoubtdb/redoubt/internal/test/bubble"
@@ -39,7 +40,7 @@ func newFakeSite() *fakeSite {
 		if name != "d" {
 			s.survey.Members = append(s.survey.Members, roster.Member{ID: id, RaftURL: m.RaftURL(), Started: true})
 		}
-		s.survey.Statuses[name] = roster.Status{Version: oldVersion, Serving: id, Settings: &roster.Settings{Preflight: true}}
+		s.survey.Statuses[name] = roster.Status{Version: oldVersion, Serving: id, Settings: &roster.Settings{Notifies: true}}
 		s.machines = append(s.machines, health.Machine{MachineHealth: wire.MachineHealth{Name: name}, Vitals: &health.Vitals{BucketChecked: true}})
 		s.installed[name] = newVersion
 	}
@@ -54,7 +55,7 @@ func newFakeSite() *fakeSite {
 func (s *fakeSite) setRoles(roles string) {
 	s.clusters[0].Nodes = nil
 	for role := range strings.FieldsSeq(roles) {
-		s.clusters[0].Nodes = append(s.clusters[0].Nodes, health.Node{NodeInfo: etcdfence.NodeInfo{Role: role}})
+		s.clusters[0].Nodes = append(s.clusters[0].Nodes, health.Node{NodeInfo: etcdfence.NodeInfo{Role: role, TokenLogins: true}})
 	}
 }
 
@@ -82,14 +83,8 @@ func (s *fakeSite) observeUpgrade(context.Context, string) (upgradeFacts, error)
 	return s.upgradeFacts, nil
 }
 
-func (s *fakeSite) installedVersions(_ context.Context, survey roster.Survey) (map[string]string, error) {
-	answers := map[string]string{}
-	for _, m := range survey.Machines {
-		if checksChanges(survey, m) {
-			answers[m.ID] = s.installed[m.ID]
-		}
-	}
-	return answers, nil
+func (s *fakeSite) installedVersions(context.Context, roster.Survey) (map[string]string, error) {
+	return s.installed, nil
 }
 
 func (s *fakeSite) checkStarts(context.Context, roster.Survey, []roster.Machine) error {
@@ -160,9 +155,8 @@ func TestUpgrade(t *testing.T) {
 		}, "", "newer than this program"},
 		"a mistake in a file": {func(s *fakeSite) { s.badFiles = errors.New("unknown key") }, "", "unknown key"},
 
-		"a server that cannot be asked lacks the package": {func(s *fakeSite) {
-			s.edit("b", func(status *roster.Status) { status.Settings = nil })
-			s.installed["b"] = oldVersion
+		"a package is replaced after the check": {func(s *fakeSite) {
+			s.after("d", func() { s.installed["b"] = oldVersion })
 		}, "d b", "b runs v1.0.0 after its restart"},
 		"the restarted worker fails": {func(s *fakeSite) { s.after("d", func() { delete(s.survey.Statuses, "d") }) }, "d", "d does not answer"},
 		"its restart is still excused": {func(s *fakeSite) {
@@ -185,6 +179,28 @@ func TestUpgrade(t *testing.T) {
 				s.expect(t, false, c.restarts, c.failure)
 			})
 		})
+	}
+}
+
+func TestUpgradeNamesWhatIsTooOld(t *testing.T) {
+	for failure, prepare := range map[string]func(*fakeSite){
+		"server b runs v1.0.0, which is older than release 880de4ed": func(s *fakeSite) {
+			s.edit("b", func(status *roster.Status) { status.Settings = &roster.Settings{Preflight: true} })
+		},
+		"server c runs v1.0.0, which is older": func(s *fakeSite) {
+			s.edit("c", func(status *roster.Status) { status.Settings = nil })
+		},
+		"cluster shop runs v0.9.0 on node n, which is older than release 880de4ed: first run `redoubt cluster update shop --engine-version v1.0.0 --wait`": func(s *fakeSite) {
+			s.clusters[0].Nodes[1].NodeInfo = etcdfence.NodeInfo{ID: "n", Role: "replica", Version: "v0.9.0"}
+		},
+		"cluster shop: the other region runs a release before 880de4ed": func(s *fakeSite) {
+			s.clusters[0].Standby = fitness.CheckRelease(&fitness.Report{})
+		},
+	} {
+		s := newFakeSite()
+		prepare(s)
+		s.expect(t, true, "", failure)
+		s.expect(t, false, "", failure)
 	}
 }
 

@@ -21,7 +21,7 @@ import (
 const noWebhook = roster.Refusal("there is no webhook: set one with `redoubt server set --webhook-url-file FILE`")
 
 // completeWebhook returns the settings of a change, and what follows from them for the webhook.
-func completeWebhook(s roster.Survey, was home.Amendments, settings map[string]string) (map[string]string, error) {
+func completeWebhook(was home.Amendments, settings map[string]string) (map[string]string, error) {
 	if !slices.ContainsFunc(slices.Collect(maps.Keys(settings)), home.IsWebhookSetting) {
 		return settings, nil
 	}
@@ -40,14 +40,6 @@ func completeWebhook(s roster.Survey, was home.Amendments, settings map[string]s
 		}
 		all[home.WebhookSecretSetting], all[home.WebhookHeartbeatSetting] = "", ""
 		return all, nil
-	}
-
-	// An earlier version would keep the settings, but send nothing whenever it is etcd's leader.
-	for _, m := range s.Machines {
-		reported := s.Statuses[m.ID].Settings
-		if s.Up(m) && !m.Removing && (reported == nil || !reported.Notifies) {
-			return nil, roster.Refusef("server %s runs an earlier version, which does not support a webhook: run `redoubt server upgrade` first", m.Name)
-		}
 	}
 
 	// Chat tools check no signature, so the operator need not choose a secret.

@@ -77,16 +77,12 @@ type failure struct {
 	Message string         `json:"message"`
 	Refused bool           `json:"refused,omitempty"`
 	Absence roster.Absence `json:"absence,omitzero"`
-	// NotListed is Absence.Generation for earlier versions. They delete their data for it, so it needs a tombstone.
-	NotListed int `json:"not_listed,omitempty"`
 }
 
 func (f failure) err() error {
 	switch {
 	case f.Absence.Generation > 0:
 		return &NotListedError{f.Absence}
-	case f.NotListed > 0:
-		return &NotListedError{roster.Absence{Generation: f.NotListed}}
 	case f.Refused:
 		return roster.Refusal(f.Message)
 	}

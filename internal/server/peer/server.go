@@ -49,9 +49,7 @@ func (route Route[In, Out]) Handle(s *Server, handle func(context.Context, In) (
 		if err != nil {
 			f := failure{Message: err.Error(), Refused: roster.IsRefusal(err)}
 			if e, ok := errors.AsType[*NotListedError](err); ok {
-				if f.Absence = e.Absence; e.RemovedAt > 0 {
-					f.NotListed = e.Generation
-				}
+				f.Absence = e.Absence
 			}
 			out = f
 			w.WriteHeader(http.StatusConflict)

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"reflect"
 	"slices"
@@ -24,7 +23,6 @@ type Preflight struct {
 	Writer
 	Started    home.StartSums              // of the settings that the server runs with
 	Program    string                      // the installed program
-	OwnProgram string                      // the copy of the running one
 	Args       []string                    // the server's command line
 	OwnEnv     []string                    // its environment, without the saved credentials
 	ReadBucket func(context.Context) error // with the present settings
@@ -66,7 +64,7 @@ func (pf Preflight) Answer(ctx context.Context, p peer.Proposal) (o peer.Outlook
 }
 
 // checkStart asks the installed program whether it would start in this server's place, with a revision's settings.
-// Only that program knows which keys its files may have. If it is too old to answer, this version does.
+// Only that program knows which keys its files may have.
 func (pf Preflight) checkStart(ctx context.Context, settings map[string]string) error {
 	if err := process.Command(ctx, pf.Program, []string{"server", "ls", "--help"}).Run(); err != nil {
 		return roster.Refusef("the installed program %s cannot run a server: %v", pf.Program, err)
@@ -79,20 +77,21 @@ func (pf Preflight) checkStart(ctx context.Context, settings map[string]string) 
 	if err != nil {
 		return err
 	}
-	for _, program := range []string{pf.Program, pf.OwnProgram} {
-		cmd := process.Command(ctx, program, []string{"server", setup.CheckStartCommand})
-		cmd.Env, cmd.Stdin = append([]string{}, pf.OwnEnv...), bytes.NewReader(question)
-		var verdict setup.StartVerdict
-		out, failed := cmd.Output()
-		if err = errors.Join(failed, json.Unmarshal(out, &verdict)); err != nil {
-			continue
-		}
-		if verdict.Problem != "" {
-			return roster.Refusal("it would not start again: " + verdict.Problem)
-		}
-		return nil
+
+	cmd := process.Command(ctx, pf.Program, []string{"server", setup.CheckStartCommand})
+	cmd.Env, cmd.Stdin = append([]string{}, pf.OwnEnv...), bytes.NewReader(question)
+	var verdict setup.StartVerdict
+	out, err := cmd.Output()
+	if err == nil {
+		err = json.Unmarshal(out, &verdict)
 	}
-	return fmt.Errorf("cannot check the configuration: %w", err)
+	if err != nil {
+		return fmt.Errorf("cannot check the configuration: %w", err)
+	}
+	if verdict.Problem != "" {
+		return roster.Refusal("it would not start again: " + verdict.Problem)
+	}
+	return nil
 }
 
 // TryOwnCredentials needs another process, because the SDK would find the shared key in this one's environment.

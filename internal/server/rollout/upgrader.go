@@ -58,9 +58,6 @@ func (u *Upgrader) Tend(ctx context.Context) (err error) {
 		}
 	}
 	clusters, err := u.resources.Clusters.All(ctx) // the API would log each request
-	if err == nil {
-		err = u.resources.RestorePins(ctx, clusters)
-	}
 	if err != nil {
 		return err
 	}

@@ -9,11 +9,11 @@ type Settings struct {
 	// NodesSince is when the settings of its nodes last changed, on its clock. Earlier nodes need a restart.
 	NodesSince time.Time `json:"nodes_since"`
 	Pending    string    `json:"pending,omitempty"` // what the operator has yet to do
-	// AutomaticMoves is MovesOn or MovesOff. It is empty from versions that make none.
+	// AutomaticMoves is MovesOn or MovesOff.
 	AutomaticMoves string `json:"automatic_moves,omitempty"`
-	// Preflight is set by versions that try a change before it is made, and keep former endpoint addresses.
+	// Preflight is always set. Without it, a command of 880de4ed would skip the checks before a change.
 	Preflight bool `json:"preflight,omitempty"`
-	// Notifies is set by versions that can send notifications to a webhook.
+	// Notifies is set by 880de4ed and later releases, which can send notifications to a webhook.
 	Notifies bool `json:"notifies,omitempty"`
 }
 

@@ -1,11 +1,9 @@
 package integration
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"path/filepath"
 	"syscall"
 	"testing"
@@ -105,37 +103,4 @@ func TestRelayOutlivesAgent(t *testing.T) {
 	if now := cluster.ChildPID(folder); now == pid {
 		t.Error("it is the same process")
 	}
-}
-
-// The relay of an older agent keeps its clients until a cluster endpoint needs a newer one.
-func TestOutdatedRelayIsRestartedForAClusterEndpoint(t *testing.T) {
-	testenv.Extended(t)
-	t.Parallel()
-	h := startHosts(t, 1, nil)
-	a := h.list[0]
-	folder := filepath.Join(a.Dir, "nodes", "relay")
-	awaitRelay := func(not int) (pid int) {
-		testenv.Eventually(t, testenv.Patience, "a new relay", func(context.Context) error {
-			if pid = cluster.ChildPID(folder); pid == 0 || pid == not {
-				return errors.New("none was started")
-			}
-			return nil
-		})
-		return pid
-	}
-	old := awaitRelay(0)
-	a.Kill()
-	path := filepath.Join(folder, "launch.json")
-	launch, err := os.ReadFile(path)
-	must(t, err)
-	must(t, os.WriteFile(path, bytes.Replace(launch, []byte(`"cluster-endpoints":"yes"`), nil, 1), 0o600))
-	a.Restart()
-	h.awaitHost(a.ID)
-	h.assign(a, 1, nil)
-	h.awaitRunning(a, 1)
-	if cluster.ChildPID(folder) != old {
-		t.Fatal("the relay was restarted without a need")
-	}
-	must(t, h.fleet.SetEndpoint(t.Context(), nil, clusterName, &fleet.Endpoint{ClusterPort: h.port + 1}))
-	awaitRelay(old)
 }

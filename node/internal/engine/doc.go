@@ -7,7 +7,7 @@
 // # Parts
 //
 //	session, peer          who runs commands, and what they have set
-//	affinity, state, cursors   which node a client wants; moving it there
+//	affinity, state            which node a client wants; moving it there
 //	resumable, resumables, resumetoken, resumereferences   forwarded connections that survive a crash
 //	lock, batch            who executes next; what runs under one hold of the lock
 //	run, admit, finish     the life of a command; start here

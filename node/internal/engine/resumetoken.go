@@ -59,8 +59,7 @@ func (k *LoginKey) unseal(b []byte, carrier string) (t token, ok bool) {
 
 // sessionView is what a token carries of a session, in a form that is cheap to compare after each command.
 //
-// It lacks two things that a planned move carries. Cursors matter only to older nodes. Scripts are not listed, so a
-// resumed session counts as one that may lack some (scriptpins.go).
+// Unlike a planned move, it lists no scripts, so a resumed session counts as one that may lack some (scriptpins.go).
 type sessionView struct {
 	tied bool // it cannot continue on another link, and the other fields are zero
 

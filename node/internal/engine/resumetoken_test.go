@@ -21,7 +21,7 @@ func TestTokenCarriesEveryField(t *testing.T) {
 	s.tracking = new(tracking.State)
 	st := reflect.ValueOf(viewOf(s).state())
 	for _, f := range reflect.VisibleFields(st.Type()) {
-		if st.FieldByIndex(f.Index).IsZero() != slices.Contains([]string{"Credentials", "Proof", "Cursors", "Subscriptions"}, f.Name) {
+		if st.FieldByIndex(f.Index).IsZero() != slices.Contains([]string{"Credentials", "Proof", "Subscriptions"}, f.Name) {
 			t.Errorf("decide in sessionView whether a token carries State.%s", f.Name)
 		}
 	}

@@ -98,7 +98,6 @@ type Session struct {
 	waitMemory      atomic.Int64          // what waiting takes
 	tracking        *tracking.State       // nil: CLIENT TRACKING is off
 	pins            *scripting.Pins       // nil: it has used no script
-	cursors         *openCursors          // nil: it has none
 	resumable       *Resumable            // nil: the session ends with its link
 	ticket          *fresh.Ticket         // for what it has sent so far; nil: it has none
 	memory          *flow.Account         // nil: it never waits for the clients' memory

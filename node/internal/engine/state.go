@@ -6,7 +6,6 @@ import (
 	"reflect"
 	"sync"
 
-	"github.com/redoubtdb/redoubt/internal/storage/level"
 	"github.com/redoubtdb/redoubt/node/internal/pubsub/broker"
 	"github.com/redoubtdb/redoubt/node/internal/pubsub/feed"
 	"github.com/redoubtdb/redoubt/node/internal/pubsub/tracking"
@@ -46,7 +45,6 @@ type State struct {
 	RelayLogin bool  `json:"relay_login,omitempty"` // see Session.LogInForRelay
 
 	Proof         *LoginProof           `json:"proof,omitempty"`
-	Cursors       []uint64              `json:"cursors,omitempty"` // of unfinished scans
 	Progress      *Progress             `json:"progress,omitempty"`
 	Scripts       *PinnedScripts        `json:"scripts,omitempty"`
 	Subscriptions *broker.Subscriptions `json:"subscriptions,omitempty"`
@@ -106,9 +104,6 @@ func (s *Session) Leave(carrier string) (Departure, error) {
 	d.State.Subscriptions = take(&s.detached)
 	d.State.carryTracking(s.tracking)
 	e.Tracker.Stop(s.tracking) // nothing may follow the last reply
-	if st := d.State; e.Level() < level.Scripts && (st.Progress != nil || st.Scripts != nil || st.Subscriptions != nil || st.Tracking != nil || len(st.Cursors) > 0) {
-		return d, errors.New("an older node would lose its transaction, scripts, messages or cursors")
-	}
 	if d.State.User != "" {
 		e.LoginKey.attest(carriedLogin{state: &d.State, user: s.account.User(), peer: s.peer, carrier: carrier}, e.Level(), e.Clock.Now())
 	}
@@ -145,7 +140,7 @@ func take[T any](p *T) T {
 // takeSettings moves the client's settings and identity out of rest.
 func (s *Session) takeSettings(rest *state) State {
 	st := State{
-		Version: stateVersion, ID: s.id, NoEvict: s.noEvict.Load(), Redirects: s.followsRedirects, Cursors: s.cursors.all(),
+		Version: stateVersion, ID: s.id, NoEvict: s.noEvict.Load(), Redirects: s.followsRedirects,
 		DB: take(&rest.db), Proto: take(&rest.proto), Name: take(&rest.name), LibName: take(&rest.libName), LibVer: take(&rest.libVer),
 		ReadOnly: take(&rest.readonly), NoTouch: take(&rest.noTouch), Fresh: take(&rest.fresh),
 		LoginUntil: take(&rest.loginUntil), RelayLogin: take(&rest.relayLogin),
@@ -256,9 +251,6 @@ func (s *Session) Continue(st State, carrier string) error {
 	s.noTouch, s.fresh, s.followsRedirects = st.NoTouch, st.Fresh, st.Redirects
 	if st.Silent {
 		s.reply = replyOff
-	}
-	if len(st.Cursors) > 0 {
-		s.cursors = &openCursors{list: st.Cursors}
 	}
 	s.continueProgress(st.Progress)
 	if err := s.continueScripts(st); err != nil {

@@ -3,9 +3,6 @@ package engine
 import (
 	"reflect"
 	"testing"
-
-	"github.com/redoubtdb/redoubt/internal/storage/level"
-	"github.com/redoubtdb/redoubt/node/internal/pubsub/broker"
 )
 
 // What becomes of a field of a session when its connection moves to another node.
@@ -21,7 +18,7 @@ func TestSessionStateIsClassified(t *testing.T) {
 		"id": carried, "db": carried, "proto": carried, "name": carried, "libName": carried, "libVer": carried,
 		"account": carried, "authenticated": carried, "readonly": carried, "noTouch": carried, "fresh": carried,
 		"reply": carried, "noEvict": carried, "tx": carried, "requeued": carried, "watching": carried, "watchBroken": carried,
-		"interrupted": carried, "subscribed": carried, "detached": carried, "pins": carried, "cursors": carried,
+		"interrupted": carried, "subscribed": carried, "detached": carried, "pins": carried,
 		"loginUntil": carried, "relayLogin": carried, "followsRedirects": carried, "tracking": carried,
 
 		"ending": closes, "monitors": closes, "redirectTarget": closes, "blocked": closes, "waited": closes,
@@ -48,26 +45,6 @@ func TestSessionStateIsClassified(t *testing.T) {
 	}
 	for name := range classes {
 		t.Errorf("Session has no field %s", name)
-	}
-}
-
-// An older node would ignore what it does not know, so such a session moves only at level.Scripts.
-func TestOlderNodesCloseWhatTheyWouldLose(t *testing.T) {
-	for name, set := range map[string]func(*Session){
-		"MULTI":      func(s *Session) { s.tx = &transaction{} },
-		"WATCH":      func(s *Session) { s.watch(0, []byte("k"), 0) },
-		"script":     func(s *Session) { s.ensurePins() },
-		"subscriber": func(s *Session) { s.detached = &broker.Subscriptions{} },
-	} {
-		for at, moves := range map[int]bool{level.Imports: false, level.Scripts: true} {
-			e := New(Config{})
-			e.HeardLevel(at)
-			s := e.NewSession(1, Peer{}, nil)
-			set(s)
-			if _, err := s.Leave(""); (err == nil) != moves {
-				t.Errorf("%s at level %d: %v", name, at, err)
-			}
-		}
 	}
 }
 

@@ -20,8 +20,6 @@ const (
 type Aggregation struct {
 	Request
 	Pipeline aggregate.Pipeline
-	// Unabridged makes Documents yield even those that the plan only counts, which a coordinator of an earlier version needs.
-	Unabridged bool
 }
 
 // ParseAggregation reads the arguments of FT.AGGREGATE, of which there are at least two.
@@ -92,7 +90,7 @@ func (g *Aggregation) Documents(r *index.Runner, v *View, allow func(key string)
 		m, err := g.match(r, v, allow)
 		if r.Fail(err); err == nil {
 			inputs, needed := g.inputs(r, v, m, plan), m.Total()
-			if !g.Unabridged && g.criteria.Query.KNN == nil {
+			if g.criteria.Query.KNN == nil {
 				needed = min(needed, plan.Needed)
 			}
 			left := needed

@@ -55,12 +55,9 @@ func newClusterDelete(r *resource.Kind[spec.Cluster, spec.Cluster]) *cobra.Comma
 		}
 		d.DefaultFinalSnapshot = !d.SkipFinalSnapshot && d.FinalSnapshotName == ""
 		return resource.PlanThen(cmd, func() (*wire.Plan, error) { return c.Clusters.PlanDeleteWith(cmd.Context(), args[0], d) }, func() error {
-			gone, tooOld, err := c.Clusters.DeleteCompatibly(cmd.Context(), args[0], d)
+			gone, err := c.Clusters.DeleteWith(cmd.Context(), args[0], d)
 			if err != nil {
 				return err
-			}
-			if tooOld && d.DefaultFinalSnapshot {
-				cmd.PrintErrln("Warning: this control plane is too old to keep a final snapshot by default")
 			}
 			err = r.Changed(cmd, c, a, w, args[0], gone, "is being deleted", "was deleted")
 			// After a timeout or an interruption, the deletion continues, and this is the only chance to print the settings.

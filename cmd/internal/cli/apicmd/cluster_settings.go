@@ -2,7 +2,6 @@ package apicmd
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 	"io"
 	"slices"
@@ -60,12 +59,7 @@ the slow log, on one node. Such a value is not shown.
 		return printSettings(cmd.OutOrStdout(), s)
 	}
 	ofCluster := controlapi.Run(a, func(cmd *cobra.Command, c *apiclient.Client, args []string) error {
-		s, err := c.Settings(cmd.Context(), args[0])
-		if _, missing := errors.AsType[*apiclient.NotFoundError](err); missing {
-			_, err = c.Clusters.Get(cmd.Context(), args[0])
-			err = cmp.Or(err, errors.New("the control plane is too old to list settings: upgrade it"))
-		}
-		return show(s, err)
+		return show(c.Settings(cmd.Context(), args[0]))
 	})
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if cmd.Flags().Changed("cluster") {

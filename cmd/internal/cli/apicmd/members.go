@@ -57,7 +57,7 @@ func editMembers(cmd *cobra.Command, c *apiclient.Client, now *wire.Resource[spe
 	}
 	names, given := fields["user_names"].([]string)
 	effective := readReferenceStatus(now.Status).EffectiveUsers
-	if !given || len(effective) == 0 { // as with an older control plane, which would refuse drop_inherited
+	if !given || len(effective) == 0 {
 		return nil
 	}
 	for _, name := range inherited {

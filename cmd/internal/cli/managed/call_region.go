@@ -27,7 +27,7 @@ func (c Call) ShowRegion() error {
 }
 
 // Switchover exchanges the regions' roles. Here and below, generation 0 means the current one.
-// A timeout of 0 is not sent, because an older control plane refuses the field.
+// A timeout of 0 means the default.
 func (c Call) Switchover(generation uint64, timeout time.Duration, allowClientChanges bool) error {
 	change := regionChange{send: (*apiclient.Clusters).Switchover, changesRole: true}
 	change.body.AllowClientChanges = allowClientChanges

@@ -60,7 +60,7 @@ func createOnServer(cmd *cobra.Command, c *apiclient.Client, in spec.Cluster) (m
 	} else if err != nil {
 		return nil, nil, fmt.Errorf("create the cluster's user (--acl-name selects existing users instead): %w", err)
 	}
-	if made, err = createWithUser(cmd, c, in); err != nil {
+	if made, err = createWithUser(ctx, c, in); err != nil {
 		_, _ = c.Users.Delete(ctx, in.Name)
 		return nil, nil, err
 	}
@@ -71,6 +71,15 @@ func createOnServer(cmd *cobra.Command, c *apiclient.Client, in spec.Cluster) (m
 		}
 		PrintLogin(w, in, status, in.Name, password)
 	}, nil
+}
+
+// createWithUser creates a cluster for the user of the same name, which also becomes its default user unless a flag
+// chooses otherwise.
+func createWithUser(ctx context.Context, c *apiclient.Client, in spec.Cluster) (*wire.Resource[spec.Cluster], error) {
+	if in.DefaultUser == nil {
+		in.DefaultUser = new(in.Name)
+	}
+	return createWithACL(ctx, c, in, in.Name)
 }
 
 // snapshotSizeWarning returns "" unless in begins with a snapshot of a cluster that had more memory in total.
@@ -92,24 +101,6 @@ func snapshotSizeWarning(ctx context.Context, c *apiclient.Client, in spec.Clust
 	}
 	return fmt.Sprintf("snapshot %s is from a cluster with %s of node memory over all shards, but %s gets %s by default. "+
 		"If the data does not fit, run `redoubt cluster update %[3]s --node-memory SIZE`.", in.SnapshotName, had.Human(), in.Name, has.Human())
-}
-
-// createWithUser creates a cluster for the user of the same name, which also becomes its default user unless a flag
-// chooses otherwise. With an older control plane or engine, the cluster is created without one.
-func createWithUser(cmd *cobra.Command, c *apiclient.Client, in spec.Cluster) (*wire.Resource[spec.Cluster], error) {
-	if in.DefaultUser != nil {
-		return createWithACL(cmd.Context(), c, in, in.Name)
-	}
-	in.DefaultUser = new(in.Name)
-	made, err := createWithACL(cmd.Context(), c, in, in.Name)
-	if invalid, ok := errors.AsType[*apiclient.InvalidError](err); !ok || len(invalid.Fields) != 1 || invalid.Fields[0].Path != spec.FieldDefaultUser {
-		return made, err
-	}
-	in.DefaultUser = nil
-	if made, err = createWithACL(cmd.Context(), c, in, in.Name); err == nil {
-		cmd.PrintErrf("Warning: a server or the engine is too old for login by password alone. After the upgrade, run `redoubt cluster update %s --default-user %[1]s`.\n", in.Name)
-	}
-	return made, err
 }
 
 // createStandby reuses the ACL that a deleted cluster has left. That allows no further login, because a standby

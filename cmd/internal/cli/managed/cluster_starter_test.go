@@ -3,35 +3,25 @@ package managed
 import (
 	"encoding/json"
 	"encoding/pem"
-	"fmt"
 	"net/http"
 	"net/http/httptest"
 	"path"
 	"strings"
 	"testing"
 
-	"github.com/spf13/cobra"
-
 	apiclient "github.com/redoubtdb/redoubt/control/client"
 	"github.com/redoubtdb/redoubt/control/spec"
 	"github.com/redoubtdb/redoubt/control/wire"
 )
 
-func TestNewUserIsTheDefaultUserWhereThatIsPossible(t *testing.T) {
+func TestNewUserIsTheDefaultUserUnlessAFlagChooses(t *testing.T) {
 	for _, c := range []struct {
-		older bool
-		flag  *string
-		want  string
-	}{{false, nil, "shop"}, {false, new(""), ""}, {true, nil, ""}, {true, new("shop"), "refused"}} {
+		flag *string
+		want string
+	}{{nil, "shop"}, {new(""), ""}} {
 		server := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			var made wire.Resource[spec.Cluster]
 			_ = json.NewDecoder(r.Body).Decode(&made.Spec)
-			if c.older && made.Spec.DefaultUser != nil {
-				w.Header().Set("Content-Type", "application/problem+json")
-				w.WriteHeader(http.StatusUnprocessableEntity)
-				fmt.Fprintf(w, `{"type":%q,"status":422,"errors":[{"path":"default_user","message":"unknown field"}]}`, wire.ProblemInvalid)
-				return
-			}
 			_ = json.NewEncoder(w).Encode(made)
 		}))
 		defer server.Close()
@@ -40,16 +30,9 @@ func TestNewUserIsTheDefaultUserWhereThatIsPossible(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer client.Close()
-		cmd, stderr := &cobra.Command{}, &strings.Builder{}
-		cmd.SetContext(t.Context())
-		cmd.SetErr(stderr)
-		got := "refused"
-		made, err := createWithUser(cmd, client, spec.Cluster{Name: "shop", ACLName: "shop", DefaultUser: c.flag})
-		if err == nil {
-			got = made.Spec.DefaultUserName()
-		}
-		if got != c.want || (stderr.Len() > 0) != (c.older && c.flag == nil) {
-			t.Errorf("%+v: got %q, %v, and %q", c, got, err, stderr)
+		made, err := createWithUser(t.Context(), client, spec.Cluster{Name: "shop", ACLName: "shop", DefaultUser: c.flag})
+		if err != nil || made.Spec.DefaultUserName() != c.want {
+			t.Errorf("%+v: got %+v, %v", c, made, err)
 		}
 	}
 }

@@ -38,7 +38,7 @@ func (s servers) oldDisks(cmd *cobra.Command, w io.Writer) []rescue.Disk {
 	p.Done()
 	printDisks(w, disks)
 	for _, name := range skipped {
-		fmt.Fprintf(w, "Note: the etcd data of server %s is not read, because it does not answer or runs an earlier version.\n", name)
+		fmt.Fprintf(w, "Note: the etcd data of server %s is not read, because it does not answer.\n", name)
 	}
 	return disks
 }

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -91,6 +90,5 @@ func printResult(w io.Writer, r admin.RepairResult, cluster, keep string) error 
 	add(r.Skipped > 0, "skipped", fmt.Sprintf("the log's version lacks effects of %s, which cannot be applied; %s has logged their numbers", output.Plural(int64(r.Skipped), "entry", "entries"), r.Node))
 	add(r.Snapshot != "", "snapshot", r.Snapshot)
 	add(r.Snapshot != "" && r.Changed, "standby", verdict.NameCluster(fmt.Sprintf("if there is one, run `redoubt repair --keep log --shard %d` there once it has that snapshot", r.Shard), cluster))
-	add(len(r.Restart) > 0, "restart", strings.Join(r.Restart, ", ")+": older versions keep the rejected data until you restart them")
 	return output.Details(w, rows)
 }

@@ -12,7 +12,7 @@ import (
 // HealthOf returns the state and the conditions of a cluster or a machine.
 type HealthOf func(h wire.Health, name string) (wire.Severity, []wire.Condition)
 
-// ReadHealth returns the zero value, in which everything is unknown, if the control plane is too old or cannot check.
+// ReadHealth returns the zero value, in which everything is unknown, if the control plane cannot check.
 func ReadHealth(ctx context.Context, c *apiclient.Client) wire.Health {
 	ctx, cancel := context.WithTimeout(ctx, health.GatherTimeout)
 	defer cancel()

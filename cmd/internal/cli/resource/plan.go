@@ -26,9 +26,7 @@ func AddDryRun(cmd *cobra.Command) {
 func PlanThen(cmd *cobra.Command, plan func() (*wire.Plan, error), apply func() error) error {
 	p, err := plan()
 	if dry, _ := cmd.Flags().GetBool("dry-run"); dry {
-		if errors.Is(err, apiclient.ErrNoDryRun) {
-			return fmt.Errorf("%w, and nothing was changed: upgrade it first", err)
-		} else if err != nil {
+		if err != nil {
 			return err
 		}
 		return printPlan(cmd, p)
@@ -50,10 +48,8 @@ func PlanThen(cmd *cobra.Command, plan func() (*wire.Plan, error), apply func() 
 // decidesNothing reports whether the real request follows a failed dry run. It does whenever the control plane can
 // answer it, so that the audit log has the refusal, and a fault in the prediction blocks no repair.
 func decidesNothing(err error) bool {
-	if answer, ok := errors.AsType[*apiclient.Error](err); ok {
-		return answer.Status != http.StatusUnauthorized && answer.Status != http.StatusTooManyRequests
-	}
-	return errors.Is(err, apiclient.ErrNoDryRun)
+	answer, ok := errors.AsType[*apiclient.Error](err)
+	return ok && answer.Status != http.StatusUnauthorized && answer.Status != http.StatusTooManyRequests
 }
 
 func printPlan(cmd *cobra.Command, p *wire.Plan) error {

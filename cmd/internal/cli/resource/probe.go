@@ -2,13 +2,11 @@ package resource
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"strings"
 	"time"
 
-	apiclient "github.com/redoubtdb/redoubt/control/client"
 	"github.com/redoubtdb/redoubt/control/wire"
 	"github.com/redoubtdb/redoubt/internal/base/backoff"
 	"github.com/redoubtdb/redoubt/internal/base/printable"
@@ -26,9 +24,7 @@ func awaitEndpoints(ctx context.Context, notes io.Writer, name string, probe fun
 	for deadline := time.Now().Add(endpointPatience); ; {
 		last := time.Now().After(deadline)
 		probes, err := probe(ctx, name)
-		if _, older := errors.AsType[*apiclient.NotFoundError](err); older {
-			return nil
-		} else if err != nil {
+		if err != nil {
 			fmt.Fprintf(notes, "Warning: the endpoint of cluster %s was not checked: %v\n", name, err)
 			return ctx.Err()
 		}

@@ -7,7 +7,6 @@ import (
 	"testing"
 	"time"
 
-	apiclient "github.com/redoubtdb/redoubt/control/client"
 	"github.com/redoubtdb/redoubt/control/wire"
 	"github.com/redoubtdb/redoubt/internal/test/bubble"
 )
@@ -23,7 +22,6 @@ func TestAwaitEndpoints(t *testing.T) {
 		"works":               {result: "ok"},
 		"standby":             {result: "standby"},
 		"older node":          {result: "unknown"},
-		"older control plane": {err: &apiclient.NotFoundError{}},
 		"no answer":           {err: errors.New("x"), says: "was not checked"},
 		"restored and full":   {result: "out_of_memory", says: "no writes at the moment: why"},
 		"machine just failed": {result: "down", goneAfter: 6 * time.Second, waits: true},

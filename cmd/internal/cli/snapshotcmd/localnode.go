@@ -156,5 +156,5 @@ func (l *localNode) explain(t *target.Target, err error) error {
 		return err
 	}
 	return fmt.Errorf("%w\nNo node %s answers on this machine. Run the command on the node's machine, where it needs neither etcd nor a login.\n"+
-		"From here, or for a node of an earlier release, it needs --cluster, --cacert, --user and REDISCLI_AUTH", err, *l.name)
+		"From here, it needs --cluster, --cacert, --user and REDISCLI_AUTH", err, *l.name)
 }

@@ -12,7 +12,6 @@ import (
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/output"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/target"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/usage"
-	apiclient "github.com/redoubtdb/redoubt/control/client"
 	"github.com/redoubtdb/redoubt/control/spec"
 	"github.com/redoubtdb/redoubt/control/store"
 	"github.com/redoubtdb/redoubt/control/wire"
@@ -67,13 +66,7 @@ func finalize(ctx context.Context, s *target.Session, after time.Duration) (*wir
 	ctx, cancel := context.WithTimeout(ctx, finalizeTimeout)
 	defer cancel()
 	if s.API != nil {
-		done, err := s.API.Clusters.FinalizeUpgrade(ctx, s.Conn.Cluster, wire.FinalizeUpgrade{After: after.String()})
-		if _, missing := errors.AsType[*apiclient.NotFoundError](err); missing {
-			if _, noCluster := s.API.Clusters.Get(ctx, s.Conn.Cluster); noCluster == nil { // so it is the route
-				err = errors.New("the control plane still runs an earlier release: upgrade it first, on a server with `redoubt server restart`")
-			}
-		}
-		return done, err
+		return s.API.Clusters.FinalizeUpgrade(ctx, s.Conn.Cluster, wire.FinalizeUpgrade{After: after.String()})
 	}
 	if after == 0 {
 		if err := checkRollback(ctx, s); err != nil {

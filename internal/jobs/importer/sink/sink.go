@@ -13,7 +13,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strconv"
 	"strings"
 	"sync"
 	"time"
@@ -25,7 +24,6 @@ import (
 	"github.com/redoubtdb/redoubt/internal/base/respreply"
 	"github.com/redoubtdb/redoubt/internal/jobs/importer/wire"
 	"github.com/redoubtdb/redoubt/internal/slot"
-	"github.com/redoubtdb/redoubt/internal/storage/level"
 )
 
 // So much may be sent and not committed; a larger batch goes alone.
@@ -129,14 +127,10 @@ func (s *Sink) ask(conn *wire.Conn, verb string, mode Mode) (map[string]string, 
 	if mode != IfEmpty {
 		args = append(args, string(mode))
 	}
-	sharded := s.slots != slot.All() // otherwise older nodes will do
-	if sharded {
+	if s.slots != slot.All() {
 		args = append(args, "SLOTS", s.slots.String())
 	}
 	r, err := conn.Do(args...)
-	if sharded && respreply.WrongArity.In(err) {
-		return nil, fmt.Errorf("its primary is too old to import into a sharded cluster (%w)", err)
-	}
 	if err != nil || r.Null {
 		return nil, explain(err)
 	}
@@ -188,27 +182,14 @@ func (s *Session) Wipe() error {
 	return err
 }
 
-// Catalogs returns the stored search indexes by source, or nil if the nodes are too old to import any. It comes before Run.
+// Catalogs returns the stored search indexes by source. It comes before Run.
 func (s *Session) Catalogs() (map[string]string, error) {
 	r, err := s.conn.Do("IMPORT", "STATUS", "INDEXES")
-	if respreply.Code(err) == "ERR" {
-		return nil, nil
-	}
 	catalogs := map[string]string{}
 	for i := 0; i < len(r.List); i += 2 {
 		catalogs[r.At(i).String()] = r.At(i + 1).String()
 	}
 	return catalogs, err
-}
-
-// Level returns the shard's format level, or level.Newest if the user may not run INFO. It comes before Run.
-func (s *Session) Level() (int, error) {
-	info, err := s.conn.Info()
-	if wire.Refused(err) {
-		return level.Newest, nil
-	}
-	at, _ := strconv.Atoi(info["level"]) // the first release has none
-	return level.Said(at), err
 }
 
 // Send queues a batch and empties it; it waits while too much is not committed. Run calls committed,

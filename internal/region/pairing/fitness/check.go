@@ -20,7 +20,7 @@ const (
 func Check(source, standby *Report, now time.Time) (all Findings) {
 	switch {
 	case standby == nil:
-		all.unknown("the standby has not reported; its mirror may be stopped, or run an older version")
+		all.unknown("the standby has not reported; its mirror may be stopped")
 		return all
 	case now.Sub(standby.Time) > MaxAge:
 		all.unknown("the standby has not reported since %s", standby.Time.UTC().Format(time.RFC3339))
@@ -58,6 +58,17 @@ func Check(source, standby *Report, now time.Time) (all Findings) {
 		all.nameCluster(cmp.Or(source.Cluster, standby.Cluster, "NAME"))
 	}
 	return all
+}
+
+// OutdatedRegion begins the finding of CheckRelease.
+const OutdatedRegion = "the other region runs a release before 880de4ed"
+
+// CheckRelease finds another region that cannot follow this one's heartbeats and reports. Its report may be nil.
+func CheckRelease(other *Report) Findings {
+	if other == nil || other.Rolling || other.Fate != "" {
+		return nil
+	}
+	return Findings{{Severity: Unfit, Message: OutdatedRegion + ", and cannot read this region's heartbeats: upgrade it to 880de4ed"}}
 }
 
 // nameCluster completes the commands that the findings recommend.

@@ -31,7 +31,7 @@ type Report struct {
 	Protected *bool `json:"protected,omitempty"`
 	// Endpoint is nil in the same cases.
 	Endpoint *Endpoint `json:"endpoint,omitempty"`
-	// Rolling says that the region follows overwritten objects to their numbered keys. Older versions do not.
+	// Rolling says that the region follows overwritten objects to their numbered keys; see CheckRelease.
 	Rolling bool `json:"rolling,omitempty"`
 	// Fate is set only by a standby, in its copy of the source's last report.
 	Fate Fate `json:"fate,omitempty"`

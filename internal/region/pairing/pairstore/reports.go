@@ -16,40 +16,17 @@ import (
 	"github.com/redoubtdb/redoubt/s3segments"
 )
 
-const (
-	reportKey     = bucketkeys.PairReport
-	policyTimeout = 2 * time.Second
-)
+const reportKey = bucketkeys.PairReport
 
-// RollingPolicy is for an overwritten object that the other region reads. It keeps the first key current until that
-// region has reported that it needs none.
-func RollingPolicy(etcd clientv3.KV, cluster string, unpaired rolling.Policy) func(context.Context) rolling.Policy {
-	return func(ctx context.Context) rolling.Policy {
-		ctx, cancel := context.WithTimeout(ctx, policyTimeout)
-		defer cancel()
-		own, _, err := Published(ctx, etcd, cluster)
-		if err != nil {
-			return rolling.Policy{Keep: true}
-		}
-		if own.Role() == pairing.RoleNone {
-			return unpaired
-		}
-		peer, _ := PublishedReport(ctx, etcd, cluster, own, own.Peer) // nil after a failure
-		return rolling.Policy{Keep: peer == nil || !peer.Rolling}
-	}
-}
-
-// PutReport replaces the region's report. All calls must pass the same etcd.
-func (b *Bucket) PutReport(ctx context.Context, etcd clientv3.KV, r *fitness.Report) error {
+// PutReport replaces the region's report.
+func (b *Bucket) PutReport(ctx context.Context, r *fitness.Report) error {
 	body, err := json.Marshal(r)
 	if err != nil {
 		return err
 	}
 	b.mu.Lock()
 	if b.report == nil {
-		b.report = rolling.NewWriter(b.store, reportKey, rolling.Options{
-			Metadata: map[string]string{"kind": "pair"}, Policy: RollingPolicy(etcd, r.Cluster, rolling.Policy{}), CountEvery: 10 * time.Minute,
-		})
+		b.report = rolling.NewWriter(b.store, reportKey, rolling.Options{Metadata: map[string]string{"kind": "pair"}, CountEvery: 10 * time.Minute})
 	}
 	b.mu.Unlock()
 	return b.report.Write(ctx, body)
@@ -119,10 +96,11 @@ func Findings(ctx context.Context, etcd clientv3.KV, cluster string) (fitness.Fi
 	if err = errors.Join(oursErr, err); err != nil {
 		return nil, fmt.Errorf("read the regions' reports: %w", err)
 	}
+	source, standby := ours, theirs
 	if own.Role() == pairing.RoleStandby {
-		return fitness.Check(theirs, ours, time.Now()), nil
+		source, standby = theirs, ours
 	}
-	return fitness.Check(ours, theirs, time.Now()), nil
+	return append(fitness.CheckRelease(theirs), fitness.Check(source, standby, time.Now())...), nil
 }
 
 func keyErrorKey(cluster string, shard int) string {

@@ -34,11 +34,11 @@ const NeedsShardPorts = "the cluster is in cluster mode: start this relay with -
 
 // Why a port does not accept a sidecar.
 var (
-	ErrNoSidecars = errors.New("the server is not a Redoubt node, or is too old for this relay: upgrade it, or give the own port of a newer node")
+	ErrNoSidecars = errors.New("the server does not accept this relay: give a Redoubt node's own port")
 	ErrTLSPort    = errors.New("the port requires TLS")
 	ErrPlainPort  = errors.New("the port does not use TLS")
 
-	errSidecarDropped = errors.New("the server closed the connection; it may be too old for this relay, another relay, stopping, at maxclients or in protected mode")
+	errSidecarDropped = errors.New("the server closed the connection; it may be another relay, stopping, at maxclients or in protected mode")
 )
 
 // FromSidecar reports whether a link is a sidecar's. PeerKey must not be called for one.

@@ -82,8 +82,6 @@ func (d Dialer) explain(err error) error {
 		return fmt.Errorf("%w: give the node's TLS port", err)
 	case errors.As(err, new(x509.HostnameError)):
 		return fmt.Errorf("%w: set --node-server-name to a name that the certificates of all nodes list", err)
-	case errors.Is(err, channel.ErrRefused) && strings.Contains(err.Error(), "serves only standalone clusters"):
-		return errors.New("the server is in cluster mode, and too old to accept this relay in that mode: upgrade it")
 	case d.TLS != nil:
 		return d.TLS.Explain(err)
 	}

@@ -306,7 +306,7 @@ func mismatch(l layout, a answer, sharded bool) error {
 	case a.Cluster.ID == "":
 		return errors.New("the node is starting")
 	case sharded && a.Directory == nil:
-		return errors.New("the node is not in cluster mode, or is too old for --shard-port")
+		return errors.New("the node is not in cluster mode, which --shard-port needs")
 	case !l.knows(a):
 		return fmt.Errorf("the node belongs to another cluster (named %q) than the one that this relay serves (%q)", a.Cluster.Name, l.name)
 	}

@@ -42,5 +42,5 @@ func Refer(ctx context.Context, sidecar net.Conn, hello channel.Passed, primaryP
 	case errors.Is(err, io.EOF): // see Serve
 		return channel.Answer(sidecar, "the node is stopping, or sidecar relays are disabled: set sidecar-relays to yes in the cluster's parameter group")
 	}
-	return errors.Join(err, channel.Answer(sidecar, "the endpoint cannot watch a node, which may be unavailable or too old for this relay"))
+	return errors.Join(err, channel.Answer(sidecar, "the endpoint cannot watch a node, which may be unavailable"))
 }

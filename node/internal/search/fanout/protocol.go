@@ -64,10 +64,9 @@ type Request struct {
 	Repeated   bool
 	Definition *keyspace.IndexDefinition
 
-	// Earlier versions neither send nor read the rest.
 	Command    string            // its full name in lower case
 	Statistics *index.Statistics // of all shards; nil: each shard ranks by its own
-	MayOmit    bool              // the coordinator reads Document.Omitted
+	MayOmit    bool              // always set for documents; without it, a shard of 880de4ed sends those that are only counted
 	Valkey     bool              // see search.Request.FollowValkey
 }
 

@@ -12,8 +12,7 @@ import (
 	"github.com/redoubtdb/redoubt/node/keyspace"
 )
 
-// collectStatistics adds the statistics of all shards to the request, if its scores depend on them. If a shard has an
-// earlier version, it adds none.
+// collectStatistics adds the statistics of all shards to the request, if its scores depend on them.
 func (c *Command) collectStatistics(ctx context.Context, s search.Scoring) error {
 	for range s.StatisticsRounds() {
 		var sum *index.Statistics
@@ -23,14 +22,10 @@ func (c *Command) collectStatistics(ctx context.Context, s search.Scoring) error
 			}
 			return eachPart(streams, func(p *Part) { sum.Add(p.Statistics) })
 		})
-		switch {
-		case err == nil:
-			c.Request.Statistics = sum
-		case err.Error() == ErrUnknownOp.Error():
-			return nil
-		default:
+		if err != nil {
 			return err
 		}
+		c.Request.Statistics = sum
 	}
 	return nil
 }

@@ -174,11 +174,7 @@ func (r *shardRead) parsePipelined() (search.Pipelined, error) {
 	if r.req.Command == "ft.hybrid" {
 		return search.ParseHybrid(r.req.Args[1:])
 	}
-	request, err := parseAggregation(r.req.Args[1:], r.req.Valkey)
-	if err == nil {
-		request.Unabridged = !r.req.MayOmit
-	}
-	return request, err
+	return parseAggregation(r.req.Args[1:], r.req.Valkey)
 }
 
 func (r *shardRead) aggregate() error {
