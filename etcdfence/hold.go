@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -23,6 +24,21 @@ type NodeUpgrade struct {
 	Agreed int `json:"agreed,omitempty"`
 	// Waiting is set by a primary whose shard is below the newest level, and says why.
 	Waiting string `json:"waiting,omitempty"`
+}
+
+// FinalizedLevel returns the highest level that one of a cluster's nodes reports as finalized.
+func FinalizedLevel(nodes []NodeInfo) (level int) {
+	for _, n := range nodes {
+		level = max(level, n.Upgrade.Finalized)
+	}
+	return level
+}
+
+// RunsBelowOldest reports whether a cluster's nodes serve at a level that this version does not write. A node of this
+// version cannot join them.
+func RunsBelowOldest(nodes []NodeInfo) bool {
+	serves := func(n NodeInfo) bool { return n.Role != "loading" }
+	return slices.ContainsFunc(nodes, serves) && FinalizedLevel(nodes) < levels.Oldest
 }
 
 func (c *Cluster) holdKey() string { return root + c.name + "/upgrade" }

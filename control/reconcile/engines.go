@@ -6,6 +6,8 @@ import (
 
 	"github.com/redoubtdb/redoubt/control/placement"
 	"github.com/redoubtdb/redoubt/control/spec"
+	"github.com/redoubtdb/redoubt/etcdfence"
+	"github.com/redoubtdb/redoubt/internal/storage/level"
 )
 
 // newer reports whether engine a is newer than b; any is newer than none, "".
@@ -36,10 +38,20 @@ func (d *decider) chooseEngine(hosts []placement.Host) {
 			d.refused = fmt.Sprintf("cannot roll back to %s: %s", asked, u.RollbackObstacle)
 		}
 		d.engine = floor
+	case newer(asked, floor) && floor != "" && d.awaitsOldestLevel():
+		d.refused = fmt.Sprintf("cannot upgrade to %s while the cluster is held below format level %d: %s", asked, level.Oldest, level.AdviceBelowOldest(c.Name))
+		d.engine = floor
 	case newer(asked, floor) && floor != "" && !d.offered(asked):
 		d.lacking = fmt.Sprintf("no host has engine %s: nodes stay on %s", asked, floor)
 		d.engine = floor
 	}
+}
+
+// awaitsOldestLevel reports whether only a finalization keeps the cluster below level.Oldest, so that upgraded nodes would
+// exit. A cluster whose nodes do not read that level needs an upgrade to get there.
+func (d *decider) awaitsOldestLevel() bool {
+	older := func(n etcdfence.NodeInfo) bool { return n.Reads < level.Oldest }
+	return etcdfence.RunsBelowOldest(d.in.Nodes) && !slices.ContainsFunc(d.in.Nodes, older)
 }
 
 // offered reports whether a host that is there has an engine.

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/redoubtdb/redoubt/control/spec"
+	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/storage/level"
 )
 
@@ -52,6 +53,29 @@ func TestRollback(t *testing.T) {
 		s := decide(c.from, c.change).Status
 		if s.EngineVersion != next || s.Upgrade.PreviousEngineVersion != c.previous || !strings.Contains(s.Reason, c.reason) || len(s.CheckEngine(old)) == 0 {
 			t.Errorf("%s: %+v", name, s)
+		}
+	}
+}
+
+func TestUpgradeWaitsForTheOldestLevel(t *testing.T) {
+	const old, next = "0.1.0", "0.2.0"
+	for name, c := range map[string]struct {
+		reads   int
+		upgrade etcdfence.NodeUpgrade
+		want    string
+	}{
+		"held":                    {level.Oldest, etcdfence.NodeUpgrade{}, old},
+		"finalized in one region": {level.Oldest, etcdfence.NodeUpgrade{Agreed: level.Oldest}, old},
+		"finalized":               {level.Oldest, etcdfence.NodeUpgrade{Finalized: level.Oldest}, next},
+		"nothing to finalize yet": {level.Automatic, etcdfence.NodeUpgrade{}, next},
+	} {
+		in := scene(1, ask(func(c *spec.Cluster) { c.EngineVersion = next }))
+		for i := range in.Nodes {
+			in.Nodes[i].Reads, in.Nodes[i].Upgrade = c.reads, c.upgrade
+		}
+		d, refused := Decide(in), c.want == old
+		if d.Status.EngineVersion != c.want || strings.Contains(d.Status.Reason, "redoubt upgrade finalize") != refused || (len(d.Actions) == 0) != refused {
+			t.Errorf("%s: %+v, %v", name, d.Status, d.Actions)
 		}
 	}
 }

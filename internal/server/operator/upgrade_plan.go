@@ -9,8 +9,10 @@ import (
 
 	"github.com/redoubtdb/redoubt/control/spec"
 	"github.com/redoubtdb/redoubt/control/wire"
+	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/health"
 	"github.com/redoubtdb/redoubt/internal/server/roster"
+	"github.com/redoubtdb/redoubt/internal/storage/level"
 	"github.com/redoubtdb/redoubt/internal/telemetry/condition"
 	"github.com/redoubtdb/redoubt/node"
 )
@@ -244,6 +246,25 @@ func (f upgradeFacts) checkPlan(installed map[string]string) error {
 	}
 	for _, m := range f.outdated() {
 		errs = append(errs, f.survey.CheckRestart(m))
+	}
+	if len(f.outdated()) > 0 {
+		errs = append(errs, f.checkLevels())
+	}
+	return errors.Join(errs...)
+}
+
+// checkLevels refuses clusters that run at a level which this version does not write. That includes pinned ones, because
+// the control planes and their jobs no longer allow for such a level either.
+func (f upgradeFacts) checkLevels() error {
+	var errs []error
+	for _, c := range f.clusters {
+		var nodes []etcdfence.NodeInfo
+		for _, n := range c.Nodes {
+			nodes = append(nodes, n.NodeInfo)
+		}
+		if etcdfence.RunsBelowOldest(nodes) {
+			errs = append(errs, fmt.Errorf("cluster %s is held below format level %d: %s", c.Spec.Name, level.Oldest, level.AdviceBelowOldest(c.Spec.Name)))
+		}
 	}
 	return errors.Join(errs...)
 }

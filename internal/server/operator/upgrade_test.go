@@ -14,6 +14,7 @@ import (
 	"github.com/redoubtdb/redoubt/internal/health"
 	"github.com/redoubtdb/redoubt/internal/region/pairing/fitness"
 	"github.com/redoubtdb/redoubt/internal/server/roster"
+	"github.com/redoubtdb/redoubt/internal/storage/level"
 	"github.com/redoubtdb/redoubt/internal/telemetry/condition"
 	"github.com/redoubtdb/redoubt/internal/test/bubble"
 )
@@ -55,7 +56,7 @@ func newFakeSite() *fakeSite {
 func (s *fakeSite) setRoles(roles string) {
 	s.clusters[0].Nodes = nil
 	for role := range strings.FieldsSeq(roles) {
-		s.clusters[0].Nodes = append(s.clusters[0].Nodes, health.Node{NodeInfo: etcdfence.NodeInfo{Role: role, TokenLogins: true}})
+		s.clusters[0].Nodes = append(s.clusters[0].Nodes, health.Node{NodeInfo: etcdfence.NodeInfo{Role: role, TokenLogins: true, Upgrade: etcdfence.NodeUpgrade{Finalized: level.Oldest}}})
 	}
 }
 
@@ -153,6 +154,11 @@ func TestUpgrade(t *testing.T) {
 		"a newer server": {func(s *fakeSite) {
 			s.edit("a", func(status *roster.Status) { status.Version = "v1.2.0" })
 		}, "", "newer than this program"},
+		"a cluster is held at level 11": {func(s *fakeSite) {
+			for i := range s.clusters[0].Nodes {
+				s.clusters[0].Nodes[i].Upgrade = etcdfence.NodeUpgrade{Agreed: level.Oldest} // by this region only
+			}
+		}, "", "880de4ed, run `redoubt upgrade finalize --cluster shop`, in both regions"},
 		"a mistake in a file": {func(s *fakeSite) { s.badFiles = errors.New("unknown key") }, "", "unknown key"},
 
 		"a package is replaced after the check": {func(s *fakeSite) {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/redoubtdb/redoubt/control/spec"
 	"github.com/redoubtdb/redoubt/control/wire"
+	"github.com/redoubtdb/redoubt/internal/storage/level"
 )
 
 func TestNextUpgrade(t *testing.T) {
@@ -25,13 +26,16 @@ func TestNextUpgrade(t *testing.T) {
 		"old,deleting old":    "upgrade 1",
 		"old old,back,pinned": "cluster 1 was rolled back",
 		"old old,returning":   "cluster 1 was rolled back",
+		"old,held":            "`redoubt upgrade finalize --cluster 0`",
+		"old,held old":        "upgrade 1",
+		"old,held,pinned":     "<nil>",
 		"old,back":            "cluster 0 was rolled back",
 		"new,sick old,pinned": "<nil>",
 	} {
 		var clusters []wire.Resource[spec.Cluster]
 		for i, traits := range strings.Fields(scene) {
 			c := wire.Resource[spec.Cluster]{Version: 1, Spec: spec.Cluster{Name: fmt.Sprint(i), EngineVersion: old}}
-			s := spec.ClusterStatus{Status: spec.Available, ObservedVersion: 1}
+			s := spec.ClusterStatus{Status: spec.Available, ObservedVersion: 1, Upgrade: spec.UpgradeStatus{FinalizedLevel: level.Oldest}}
 			for trait := range strings.SplitSeq(traits, ",") {
 				switch trait {
 				case "new":
@@ -48,6 +52,8 @@ func TestNextUpgrade(t *testing.T) {
 					s.ObservedVersion = 0
 				case "returning":
 					s.EngineVersion = version
+				case "held":
+					s.Upgrade.FinalizedLevel = 0
 				case "back":
 					s.Upgrade.RolledBackFrom = version
 				}

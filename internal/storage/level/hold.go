@@ -6,7 +6,7 @@ import (
 )
 
 const (
-	// Automatic is the highest level that a cluster reaches without finalization.
+	// Automatic is the ceiling of a cluster that has never been finalized.
 	Automatic = Regions
 	// Delay is how long all nodes must read a higher level before the upgrade is finalized by default.
 	Delay = 7 * 24 * time.Hour

@@ -10,20 +10,20 @@
 // so that an older one refuses it by name and misreads nothing: the format version of
 // an entry and of a segment is the level, the engine of a snapshot is Engine.
 //
-// The primary raises the level in a fenced transaction once every node that is registered, or was within the
-// last five minutes, reads a higher one. A member of a sharded cluster rises to level 7 without waiting for
-// offline nodes. In a transaction, a command that needs a higher level is refused when it is queued
-// (command.Command.Level).
+// A node reads every level, but writes none below Oldest. At its start it raises a new, recovered or stopped shard
+// to that, and exits if it may not. Tools that only handle stored data, such as those for snapshots and recovery, keep the
+// level of that data, because the nodes of an earlier release may have to read their results.
 //
-// A level above Automatic also waits until the cluster's upgrade is finalized (Hold), so that the upgrade can be
-// rolled back until then. A new cluster starts at Newest.
+// Above Oldest, the primary raises the level in a fenced transaction once every node that is registered, or was within
+// the last five minutes, reads a higher one. The level also waits until the cluster's upgrade is finalized (Hold), so that
+// the upgrade can be rolled back until then. A new cluster starts at Newest.
 //
 // # Adding a level
 //
 // Add a row to table, raise newest, and say it in docs/ARCHITECTURE.md. A handler that
-// logs a new effect looks at command.Ctx.Level first; below its own it logs what older
-// nodes read, or answers command.Ctx.NeedsLevel. What reads a format goes by the number
-// that it finds there.
+// logs a new effect asks command.Ctx.Writes first; below its level it logs what older
+// nodes read, or answers command.Ctx.NeedsLevel. In that case its row also needs command.Command.Level, so that
+// a transaction is refused before it runs. What reads a format goes by the number that it finds there.
 package level
 
 import (
@@ -81,6 +81,9 @@ const (
 	// Exports brought the stop of writes for an export. An older node would take it for an import, whose cancellation
 	// drops all data. It shares its level with RegistrationCopies.
 	Exports = RegistrationCopies
+
+	// Oldest is the lowest level that a node writes.
+	Oldest = RegistrationCopies
 
 	// newest is the last row of table.
 	newest = RegistrationCopies
