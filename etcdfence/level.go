@@ -3,6 +3,7 @@ package etcdfence
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"time"
 
@@ -24,7 +25,7 @@ type shardLevel struct {
 
 func (k *keys) level() string { return k.shard + "level" }
 
-// Level is the level that the shard's primary writes, see package internal/storage/level.
+// Level is the level that the shard's nodes must read, see package internal/storage/level.
 func (s *Shard) Level(ctx context.Context) (int, error) {
 	resp, err := s.read(ctx, clientv3.OpGet(s.k.level()))
 	if err != nil {
@@ -65,28 +66,12 @@ func (t *Term) RaiseLevel(ctx context.Context, to int, may func([]NodeInfo) bool
 	s := t.s
 	var b backoff.Backoff
 	for {
-		nodes := nodesView{c: s.conn, folder: s.folders.nodes}
-		rev, err := nodes.Sync(ctx)
-		if err != nil {
-			return 0, fmt.Errorf("raise level: %w", err)
-		}
-		at, err := s.Level(ctx)
-		if err != nil || at >= to || !may(nodes.list()) {
+		at, unchanged, err := s.prepareRaise(ctx, to, may)
+		if unchanged == nil {
 			return at, err
 		}
-		unchanged := []clientv3.Cmp{
-			t.isLeader(),
-			clientv3.Compare(clientv3.ModRevision(s.k.level()), "<", rev+1),
-			clientv3.Compare(clientv3.CreateRevision(s.folders.nodes), "<", rev+1).WithPrefix(),
-		}
-		// Busy nodes update their registrations all the time. In a large cluster, some node always has.
-		for key, n := range nodes.nodes {
-			if n.Shard == s.id {
-				unchanged = append(unchanged, clientv3.Compare(clientv3.ModRevision(key), "<", rev+1))
-			}
-		}
 		resp, err := s.do(ctx, "put", t.attemptTimeout(), clientv3.OpTxn(
-			unchanged,
+			append(unchanged, t.isLeader()),
 			[]clientv3.Op{s.putLevel(to)},
 			[]clientv3.Op{clientv3.OpGet(s.k.leader)}))
 		switch {
@@ -102,6 +87,57 @@ func (t *Term) RaiseLevel(ctx context.Context, to int, may func([]NodeInfo) bool
 			return at, t.ended(cause, fmt.Sprintf("raise level to %d: %v", to, err))
 		}
 	}
+}
+
+// RaiseLevel is Term.RaiseLevel for a node that does not lead. The cluster must have finalized the level. A primary
+// continues to write its former level until its watch reports the new one.
+func (s *Shard) RaiseLevel(ctx context.Context, to int, may func([]NodeInfo) bool) (int, error) {
+	var b backoff.Backoff
+	for {
+		at, unchanged, err := s.prepareRaise(ctx, to, may)
+		if unchanged == nil {
+			return at, err
+		}
+		_, err = s.guarded(ctx, "raise level", unchanged, s.putLevel(to))
+		if err == nil {
+			return to, nil
+		}
+		if !errors.Is(err, ErrGuard) {
+			return at, err
+		}
+		if err := backoff.Sleep(ctx, b.Next()); err != nil {
+			return at, err
+		}
+	}
+}
+
+// prepareRaise returns the shard's level. If that is below to and may agrees, it also returns the comparisons that hold
+// while the level and the nodes are as may has seen them.
+func (s *Shard) prepareRaise(ctx context.Context, to int, may func([]NodeInfo) bool) (at int, unchanged []clientv3.Cmp, _ error) {
+	nodes := nodesView{c: s.conn, folder: s.folders.nodes}
+	rev, err := nodes.Sync(ctx)
+	if err != nil {
+		return 0, nil, fmt.Errorf("raise level: %w", err)
+	}
+	at, err = s.Level(ctx)
+	if err != nil {
+		return 0, nil, err
+	}
+	if at >= to || !may(nodes.list()) {
+		return at, nil, nil
+	}
+
+	unchanged = []clientv3.Cmp{
+		clientv3.Compare(clientv3.ModRevision(s.k.level()), "<", rev+1),
+		clientv3.Compare(clientv3.CreateRevision(s.folders.nodes), "<", rev+1).WithPrefix(),
+	}
+	// Busy nodes update their registrations all the time. In a large cluster, some node always has.
+	for key, n := range nodes.nodes {
+		if n.Shard == s.id {
+			unchanged = append(unchanged, clientv3.Compare(clientv3.ModRevision(key), "<", rev+1))
+		}
+	}
+	return at, unchanged, nil
 }
 
 // leads tells whether a leader key is this term's.

@@ -17,7 +17,8 @@ import (
 type Modes struct{ Shard *Shard }
 
 // Create creates a shard that is Following from the start of the log. It leaves an existing one as it is, and
-// returns ErrMode if that one writes.
+// returns ErrMode if that one writes. Its level is the one that brought modes: the first node raises it, once both
+// regions have agreed to a higher one.
 func (m Modes) Create(ctx context.Context, generation uint64) error {
 	s := m.Shard
 	_, err := s.guarded(ctx, "create a standby shard", []clientv3.Cmp{clientv3.Compare(clientv3.CreateRevision(s.k.sealed), "=", 0)},
@@ -35,12 +36,7 @@ func (m Modes) Create(ctx context.Context, generation uint64) error {
 
 // End asks the primary to end the log for a successor region. Once the shard is Ended, its pointer is the end.
 func (m Modes) End(ctx context.Context, generation uint64, successor string) error {
-	switch at, err := m.Shard.Level(ctx); {
-	case err != nil:
-		return err
-	case at < levels.Regions:
-		return fmt.Errorf("%w: shard %d is at format level %d, and a switchover needs level %d; upgrade its nodes", ErrMode, m.Shard.id, at, levels.Regions)
-	case successor == "":
+	if successor == "" {
 		return errors.New("end the log: it needs a successor")
 	}
 	_, err := m.change(ctx, "end the log of", func(s Sealed) (Sealed, error) { return s.ending(generation, successor) })
@@ -142,14 +138,6 @@ func (m Modes) tryChange(ctx context.Context, step func(Sealed) (Sealed, error),
 		guards = append(guards, clientv3.Compare(clientv3.CreateRevision(s.k.entry(next.Seq+1)), "=", 0))
 	}
 	ops := append([]clientv3.Op{clientv3.OpPut(s.k.sealed, mustJSON(next))}, more...)
-	if next.Mode.Phase == Fenced { // older nodes know no modes, and must exit
-		if at, err := s.Level(ctx); err != nil {
-			return next, err
-		} else if at < levels.Regions {
-			guards = append(guards, clientv3.Compare(clientv3.ModRevision(s.k.level()), "<", st.Revision+1))
-			ops = append(ops, s.putLevel(levels.Regions))
-		}
-	}
 	_, err = s.guarded(ctx, "write the sealed pointer", guards, ops...)
 	return next, err
 }

@@ -4,7 +4,6 @@ import (
 	"encoding/json"
 	"testing"
 
-	levels "github.com/redoubtdb/redoubt/internal/storage/level"
 	"github.com/redoubtdb/redoubt/wal"
 )
 
@@ -20,9 +19,6 @@ func TestEndedLogTakesNoEntry(t *testing.T) {
 		m, end := Modes{s}, wal.Ending{Successor: "b", Generation: 2}
 		term := e.campaign(s, "a", wal.Position{})
 		e.isErr(m.Create(e.ctx(), 1), ErrMode)
-		e.isErr(m.End(e.ctx(), 2, "b"), ErrMode)
-		_, err := term.RaiseLevel(e.ctx(), levels.Regions, func([]NodeInfo) bool { return true })
-		e.ok(err)
 		e.ok(m.End(e.ctx(), 2, "b"))
 		e.isErr(m.Follow(e.ctx(), 2), ErrMode)
 		at := e.append(term, "one")
@@ -89,9 +85,6 @@ func TestFencedShardKeepsItsHeadUntilTheRewind(t *testing.T) {
 		_, err := s.Campaign(e.ctx(), Candidate{NodeID: "b"}, lost)
 		e.isErr(err, ErrMode)
 		e.wantLog("1:kept", "2:lost")
-		if at, err := s.Level(e.ctx()); at != levels.Regions {
-			t.Fatalf("an older node could lead at level %d: %v", at, err)
-		}
 
 		e.ok(m.Rewind(e.ctx(), 2, sealedAtPos(kept)))
 		e.wantLog()

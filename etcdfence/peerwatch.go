@@ -13,7 +13,6 @@ import (
 
 	"github.com/redoubtdb/redoubt/internal/base/backoff"
 	"github.com/redoubtdb/redoubt/internal/etcd/etcdwatch"
-	levels "github.com/redoubtdb/redoubt/internal/storage/level"
 )
 
 // A busy node updates its registration every second. If all nodes watched nodes/, etcd's traffic would grow with the
@@ -45,11 +44,10 @@ func (f folders) putCopies(n NodeInfo, lease clientv3.LeaseID) []clientv3.Op {
 
 func lacksCopies(n NodeInfo) bool { return !n.Cluster.Copies }
 
-// mayWatchCopies reports whether there are other shards, all nodes write copies, and no rollback can change that.
+// mayWatchCopies reports whether there are other shards, and all nodes write copies.
 func mayWatchCopies(nodes []NodeInfo, shard int) bool {
 	return !slices.ContainsFunc(nodes, lacksCopies) &&
-		slices.ContainsFunc(nodes, func(n NodeInfo) bool { return n.Shard != shard }) &&
-		slices.ContainsFunc(nodes, func(n NodeInfo) bool { return n.Upgrade.Finalized >= levels.RegistrationCopies })
+		slices.ContainsFunc(nodes, func(n NodeInfo) bool { return n.Shard != shard })
 }
 
 var errOtherWatch = errors.New("the nodes need the other kind of watch")

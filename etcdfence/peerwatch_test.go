@@ -11,7 +11,6 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/redoubtdb/redoubt/internal/etcd/etcdwatch"
-	levels "github.com/redoubtdb/redoubt/internal/storage/level"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 )
 
@@ -42,11 +41,8 @@ func TestWatchPeersThroughAnUpgrade(t *testing.T) {
 		}
 		const soon = progressEvery / 10
 		after(soon, "a0b0")
-		old := e.register(s, NodeInfo{ID: "old", Shard: s.id}) // a rollback
-		after(soon, "a0b0old0")
-		own.Upgrade.Finalized = levels.RegistrationCopies
-		a.Update(own)
-		after(soon, "a0b0old0")
+		old := e.register(s, NodeInfo{ID: "old", Shard: s.id})
+		after(etcdwatch.DefaultAudit, "a0b0old0")
 		e.ok(old.Close())
 		after(soon, "a0b0")
 

@@ -16,15 +16,14 @@ type headUse struct {
 	committed int64 // in etcd
 	queued    int64 // upper bound of what executed writes will add
 
-	down   bool // object storage is unavailable
+	down   bool // object storage is unavailable, so large entries are stored in etcd in pieces
 	outage s3segments.Outage
-	pieces bool // large entries are stored in etcd in pieces meanwhile
 }
 
 // stored is how much of the head a write of size bytes takes at most. A large one counts as
 // its reference, unless it is stored in pieces.
 func (h *headUse) stored(size int64) int64 {
-	if h.pieces {
+	if h.down {
 		return size + wal.Overhead
 	}
 	return etcdfence.StoredBytes(int(size))
@@ -40,7 +39,7 @@ func (h *headUse) fits(size int64) bool {
 func (h *headUse) admit(size int64) error {
 	fits, used := h.fits(size), h.committed+h.queued
 	switch least := etcdfence.StoredBytes(int(size)); {
-	case h.down && size > etcdfence.DefaultMaxInline && !(h.pieces && fits):
+	case h.down && size > etcdfence.DefaultMaxInline && !fits:
 		return command.Error(fmt.Sprintf("LOGFULL a write of %d bytes is too large for etcd and needs object storage, which has been %s; smaller writes are accepted while the log head has room",
 			size, h.since()))
 	case fits:

@@ -7,7 +7,6 @@ import (
 	"testing"
 
 	"github.com/redoubtdb/redoubt/internal/etcd/userrules"
-	"github.com/redoubtdb/redoubt/internal/storage/level"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 	"github.com/redoubtdb/redoubt/node/command/commandtest"
 )
@@ -22,7 +21,7 @@ func TestLoginByPasswordAlone(t *testing.T) {
 	cfg.NodeID, cfg.Listen, cfg.PrimaryListen, cfg.Announce, cfg.Metrics = "n2", "127.0.0.1:0", testenv.FreeAddr(t), "", nil
 	second := runNode(t, cfg)
 	awaitTrue(t, "a replica", func() bool {
-		return canTakeOver(first.replicas(), "n2") && min(first.engine.Level(), second.engine.Level()) >= level.Resumption
+		return canTakeOver(first.replicas(), "n2")
 	})
 	changes := 0
 	set := func(name, rules string) { // returns once both nodes have a later change

@@ -15,7 +15,6 @@ import (
 	"github.com/redoubtdb/redoubt/internal/base/printable"
 	"github.com/redoubtdb/redoubt/internal/crypto/keyring"
 	"github.com/redoubtdb/redoubt/internal/crypto/masterkey"
-	"github.com/redoubtdb/redoubt/internal/storage/level"
 	"github.com/redoubtdb/redoubt/wal"
 )
 
@@ -88,7 +87,6 @@ func (n *Node) loadKeys(ctx context.Context) error {
 	c.reader = c.ring.Reader()
 	if c.ring.Held().Generation > 0 {
 		c.used(1)
-		n.engine.HeardLevel(level.Encryption)
 	}
 	return nil
 }
@@ -175,7 +173,7 @@ func (n *Node) chooseKey(p *leadership) keyring.Decision {
 	d := keyring.Decision{Write: c.floor.Load()}
 	if peers, known := c.roster.Peers(time.Now()); known {
 		d = keyring.Decide(keyring.State{
-			MasterKey: c.keys.MasterKey(), Held: c.ring.Held(), Floor: d.Write, Readable: n.engine.Level() >= level.Encryption, Peers: peers,
+			MasterKey: c.keys.MasterKey(), Held: c.ring.Held(), Floor: d.Write, Peers: peers,
 		})
 	}
 	if d.Write > p.generation() {
@@ -217,7 +215,7 @@ func (n *Node) manageKeys(ctx context.Context, p *leadership) {
 			kept, err = time.Time{}, n.encryption.ring.Advance(ctx, held)
 		}
 		if err == nil && time.Since(kept) > keysKeepEvery && n.checkDue(kept) {
-			if err = n.keepKeys(ctx, p); err == nil {
+			if err = n.keepKeys(ctx); err == nil {
 				kept = time.Now()
 			}
 		}
@@ -236,16 +234,14 @@ func (n *Node) manageKeys(ctx context.Context, p *leadership) {
 }
 
 // keepKeys brings the newest data key to whichever of object storage and etcd lacks it.
-func (n *Node) keepKeys(ctx context.Context, p *leadership) error {
+func (n *Node) keepKeys(ctx context.Context) error {
 	ring := n.encryption.ring
 	err := errors.Join(ring.Keep(ctx), ring.Refresh(ctx))
 	held := ring.Held()
 	if held.Generation == 0 {
 		return err
 	}
-	// A shard that was imported or recovered may be below that level in etcd, and has no nodes that are.
-	_, raised := p.term.RaiseLevel(ctx, level.Encryption, func([]etcdfence.NodeInfo) bool { return p.generation() > 0 })
-	return errors.Join(err, raised, n.shard.PublishDataKey(ctx, held.Generation, held.Encode()))
+	return errors.Join(err, n.shard.PublishDataKey(ctx, held.Generation, held.Encode()))
 }
 
 // describeEncryption is what the node tells others of its keys.

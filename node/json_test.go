@@ -6,19 +6,12 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/redoubtdb/redoubt/internal/storage/level"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 	"github.com/redoubtdb/redoubt/node/command/commandtest"
 )
 
 func TestJSONWithOtherFeatures(t *testing.T) {
 	p := newPair(t)
-	testenv.Eventually(t, testenv.Patience, "the level to rise", func(context.Context) error {
-		if at := p.primary.engine.Level(); at < level.JSON {
-			return fmt.Errorf("it is %d", at)
-		}
-		return nil
-	})
 	c, listener := commandtest.Talk(t, primaryPort(p.primary)), commandtest.Talk(t, primaryPort(p.primary))
 	contains := func(request, want string) {
 		t.Helper()

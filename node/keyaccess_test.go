@@ -5,7 +5,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/redoubtdb/redoubt/internal/storage/level"
 	"github.com/redoubtdb/redoubt/node"
 	"github.com/redoubtdb/redoubt/node/command"
 	"github.com/redoubtdb/redoubt/node/internal/engine"
@@ -101,7 +100,6 @@ func TestCommandsWithoutKeysDeclareAnAccessRule(t *testing.T) {
 // newClient returns a function that runs a request on a new primary, and checks how the reply begins.
 func newClient(t *testing.T) func(request, want string) (reply []string) {
 	e := engine.New(engine.Config{})
-	e.HeardLevel(level.Newest)
 	enginetest.Lead(e)
 	s := e.NewSession(1, engine.Peer{}, nil)
 	return func(request, want string) []string {

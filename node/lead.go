@@ -138,6 +138,7 @@ func (n *Node) openEpoch(ctx context.Context, term *etcdfence.Term) error {
 	if n.kept.Held() {
 		e, apply = n.kept.Opening(term.Epoch(), n.cfg.NodeID), n.kept.Match
 	}
+	e.Level = n.engine.Level() // so a recovery finds the level even if no client has written
 	if err := term.Append(ctx, e); err != nil {
 		return fmt.Errorf("open epoch %d: %w", term.Epoch(), err)
 	}
@@ -148,7 +149,7 @@ func (n *Node) openEpoch(ctx context.Context, term *etcdfence.Term) error {
 func (n *Node) newLeadership(term *etcdfence.Term, end context.CancelCauseFunc, first bool) *leadership {
 	e := n.engine
 	at := e.Position() // only this goroutine applies entries
-	p := &leadership{term: term, end: end, first: first, away: n.store.Outage, level: e.Level, refuse: n.cfg.RefuseWrites, sealer: n.newSealer(term, at), check: newLogCheck()}
+	p := &leadership{term: term, end: end, first: first, away: n.store.Outage, refuse: n.cfg.RefuseWrites, sealer: n.newSealer(term, at), check: newLogCheck()}
 	p.headAtMost.Store(term.HeadBytes())
 	n.chooseKey(p)
 	cfg := wal.AppenderConfig{

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
-	"github.com/redoubtdb/redoubt/internal/storage/level"
 	"github.com/redoubtdb/redoubt/node/internal/flow"
 	"github.com/redoubtdb/redoubt/s3segments"
 	"github.com/redoubtdb/redoubt/wal"
@@ -34,8 +33,6 @@ type leadership struct {
 
 	// away tells whether and since when object storage cannot be reached.
 	away func() (s3segments.Outage, bool)
-	// level is the shard's format level.
-	level func() int
 	// refuse is Config.RefuseWrites.
 	refuse func() error
 }
@@ -153,7 +150,6 @@ func (p *leadership) headUse() headUse {
 	h := headUse{limit: p.term.HeadLimit(), committed: p.term.HeadBytes(), queued: p.appender.QueuedStored()}
 	if h.outage, h.down = p.away(); h.down {
 		h.queued = max(h.queued, p.appender.QueuedBytes()) // large units cannot be spilled
-		h.pieces = p.level() >= level.Pieces
 	}
 	return h
 }

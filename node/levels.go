@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
-	"github.com/redoubtdb/redoubt/internal/slot"
 	"github.com/redoubtdb/redoubt/internal/storage/level"
 	"github.com/redoubtdb/redoubt/node/internal/engine"
 	"github.com/redoubtdb/redoubt/wal"
@@ -78,27 +77,16 @@ func adoptLevel(e *engine.Engine, at int) error {
 func (n *Node) raiseLevel(ctx context.Context, p *leadership) {
 	for n.engine.Level() < level.Newest && ctx.Err() == nil {
 		n.upgrade.advance(ctx)
-		if !n.tryLevel(ctx, p.term, p.first || n.awaitsSlotsLevel()) && pause(ctx, levelLookEvery) != nil {
+		if !n.tryLevel(ctx, p.term, p.first) && pause(ctx, levelLookEvery) != nil {
 			return
 		}
 	}
-}
-
-// awaitsSlotsLevel reports whether the shard was created for a sharded cluster, and its first primary has failed
-// before it raised the level. Such a shard has no data yet, so an older node that is offline has nothing to return to.
-func (n *Node) awaitsSlotsLevel() bool {
-	entry := n.directory.Topology().Shard(n.cfg.Shard)
-	return entry != nil && entry.Initial != slot.All() && n.engine.Level() < level.Slots
 }
 
 // tryLevel raises the shard's level if that may be, and reports whether it has risen.
 func (n *Node) tryLevel(ctx context.Context, term *etcdfence.Term, newShard bool) bool {
 	was := n.engine.Level()
 	to := n.readers.next(time.Now(), was, newShard, n.upgrade.hold(), n.log)
-	// A member of a sharded cluster cannot work below this level, so it does not wait for older nodes that are offline.
-	if t := n.directory.Topology(); t != nil && t.Has(n.cfg.Shard) {
-		to = max(to, level.Slots)
-	}
 	if to <= was {
 		return false
 	}

@@ -52,7 +52,7 @@ func final(err error) bool {
 	for _, target := range []error{
 		snapshot.ErrDataLeft, s3segments.ErrNotOwner, wal.ErrNewerFormat, wal.ErrCorrupt, wal.ErrChain, wal.ErrGap, wal.ErrEpoch, command.ErrBadEffect,
 		snapshot.ErrNewerFormat, snapshot.ErrOtherHistory, s3segments.ErrMissing, s3segments.ErrNoConditions,
-		masterkey.ErrMissing, masterkey.ErrRefused, keyring.ErrLost, ErrShardRemoved,
+		masterkey.ErrMissing, masterkey.ErrRefused, keyring.ErrLost, ErrShardRemoved, errLevelHeld,
 	} {
 		if errors.Is(err, target) {
 			return true
@@ -93,6 +93,10 @@ func (n *Node) loadOnce(ctx context.Context) error {
 	start := time.Now()
 	l, err := repo.Load(ctx, n.cfg.Shard, snapshot.LoadOptions{Head: n.shard, Keyspace: limits, Progress: n.loading})
 	if err != nil {
+		return err
+	}
+	if err := n.upgrade.reachOldestLevel(ctx, n.shard, l.Level); err != nil {
+		l.Keyspace.Close()
 		return err
 	}
 	// Encryption may have begun meanwhile, and a snapshot have taken in all that was encrypted.

@@ -5,13 +5,12 @@ import (
 
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/crypto/keyring"
-	"github.com/redoubtdb/redoubt/internal/storage/level"
 	"github.com/redoubtdb/redoubt/node/internal/engine"
 )
 
 // prepareLogins reads what a node needs for logins that move between nodes. It does not depend on object storage,
-// because a node forwards clients while it loads. The level is read as well as watched, so that a node never leads
-// before it knows which proofs to require.
+// because a node forwards clients while it loads. The level is read as well as watched, so that a node never
+// loads a shard that it cannot read.
 func prepareLogins(ctx context.Context, cfg *Config, shard *etcdfence.Shard, ring *keyring.Ring, e *engine.Engine) error {
 	secret, err := etcdfence.ExistingHashSeed(ctx, shard)
 	if err != nil {
@@ -24,7 +23,7 @@ func prepareLogins(ctx context.Context, cfg *Config, shard *etcdfence.Shard, rin
 	if err := adoptLevel(e, at); err != nil {
 		return err
 	}
-	if at >= level.KeyedLogins && ring.Held().Generation == 0 {
+	if ring.Held().Generation == 0 {
 		record, err := shard.DataKey(ctx)
 		if err != nil {
 			return err

@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
-	"github.com/redoubtdb/redoubt/internal/storage/level"
 	"github.com/redoubtdb/redoubt/internal/test/keytest"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 	"github.com/redoubtdb/redoubt/node/command/commandtest"
@@ -36,7 +35,6 @@ func TestEtcdDataGivesNoLoginToAnEncryptedCluster(t *testing.T) {
 	for want, keys := range map[string][]string{"+OK\r\n": nil, "": {keytest.File(t)}} {
 		t.Run(fmt.Sprint(len(keys), "keys"), func(t *testing.T) {
 			n := startNode(t, func(c *Config) { c.RequirePass, c.EncryptionKeys = "pw", keys })
-			awaitTrue(t, "the newest level", func() bool { return n.engine.Level() >= level.KeyedLogins })
 			seed, err := etcdfence.ExistingHashSeed(t.Context(), n.shard)
 			if err != nil {
 				t.Fatal(err)
@@ -64,9 +62,9 @@ func TestLoginsFollowAnEncryptedPrimary(t *testing.T) {
 	first, second := relayed(t, func(c *Config) {
 		c.RequirePass, c.SentinelListen, c.EncryptionKeys = "pw", "127.0.0.1:0", []string{keytest.File(t)}
 	})
-	awaitTrue(t, "the level and the data key in etcd", func() bool {
+	awaitTrue(t, "the data key in etcd", func() bool {
 		record, _ := first.shard.DataKey(t.Context())
-		return len(record) > 0 && min(first.engine.Level(), second.engine.Level()) >= level.KeyedLogins
+		return len(record) > 0
 	})
 	c := commandtest.Whisper(t, startSidecar(t, nil, first.Addr()).Addr())
 	c.Expect([2]string{"AUTH pw", "+OK"})

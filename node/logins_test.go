@@ -14,11 +14,9 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
-	"github.com/redoubtdb/redoubt/internal/storage/level"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 	"github.com/redoubtdb/redoubt/node/command/commandtest"
 	"github.com/redoubtdb/redoubt/node/internal/forward/channel"
-	"github.com/redoubtdb/redoubt/node/internal/forward/relay"
 )
 
 // fakeRelay is a registered relay whose requests the test writes.
@@ -105,7 +103,6 @@ func TestRelayCannotForgeLogins(t *testing.T) {
 	for _, n := range []*Node{first, second} {
 		talk(t, n).Expect([2]string{"ACL SETUSER app on >pw +@all", "+OK"}, [2]string{"ACL SETUSER admin on >pw +@all ~*", "+OK"},
 			[2]string{"ACL SETUSER default resetpass >other", "+OK"})
-		awaitTrue(t, "the newest level", func() bool { return n.engine.Level() >= level.LoginProofs })
 	}
 	r, other := newFakeRelay(t, "r1", first, second), newFakeRelay(t, "r2", second)
 	frames := r.forward(first, channel.Passed{}, "AUTH app pw")
@@ -176,7 +173,6 @@ func (stalledTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 func TestStartingNodeProvesLogins(t *testing.T) {
 	t.Parallel()
 	first := startNode(t, func(c *Config) { c.RequirePass, c.SentinelListen = "pw", "127.0.0.1:0" })
-	awaitTrue(t, "the newest level", func() bool { return first.engine.Level() >= level.LoginProofs })
 	cfg := first.cfg
 	cfg.NodeID, cfg.Metrics, cfg.Store = "n2", nil, testStoreBy(t, stalledTransport{})
 	starting, err := New(cfg)
@@ -188,12 +184,5 @@ func TestStartingNodeProvesLogins(t *testing.T) {
 	runUntilStop(t, starting)
 	if got := c.Line(); got != "+OK" {
 		t.Errorf("SET: %s", got)
-	}
-}
-
-// A state without a proof is refused as soon as the level has risen. So no relay may still hold one of an older node.
-func TestLevelRisesAfterOlderStatesHaveArrived(t *testing.T) {
-	if level.Memory < 2*relay.Patience {
-		t.Errorf("the level can rise %v after an older node has left, and a relay keeps its states for %v", level.Memory, relay.Patience)
 	}
 }

@@ -17,7 +17,6 @@ import (
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/crypto/idtoken"
 	"github.com/redoubtdb/redoubt/internal/crypto/tlsfiles"
-	"github.com/redoubtdb/redoubt/internal/storage/level"
 	"github.com/redoubtdb/redoubt/internal/telemetry/audit"
 	"github.com/redoubtdb/redoubt/internal/telemetry/insight"
 	"github.com/redoubtdb/redoubt/internal/test/oidcstub"
@@ -65,7 +64,7 @@ func startTokenShard(t *testing.T, change func(*Config)) *tokenShard {
 	s.put("users/app", map[string]any{"rules": "on ~* &* +@all", "oidc": s.trust})
 	s.publishKeys()
 	awaitTrue(t, "a replica, and the user on both nodes", func() bool {
-		return canTakeOver(s.first.replicas(), "n2") && min(s.first.engine.Level(), s.second.engine.Level()) >= level.Resumption &&
+		return canTakeOver(s.first.replicas(), "n2") &&
 			s.first.engine.Users.Tokens.HasUsers() && s.second.engine.Users.Tokens.HasUsers()
 	})
 	return s

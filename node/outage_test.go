@@ -13,7 +13,6 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
-	"github.com/redoubtdb/redoubt/internal/storage/level"
 	"github.com/redoubtdb/redoubt/internal/test/keytest"
 	"github.com/redoubtdb/redoubt/internal/test/sim/fabric"
 	"github.com/redoubtdb/redoubt/internal/test/sim/mems3"
@@ -45,7 +44,6 @@ func withOutageShard(t *testing.T, change func(*Config), test func(*testing.T, *
 			c.SegmentSize, c.SegmentAge, c.EnableDebugCommand = 64<<10, 20*time.Millisecond, "local"
 			change(c)
 		})
-		awaitTrue(t, "the level of pieces", func() bool { return first.engine.Level() >= level.Pieces })
 		test(t, &outageShard{s, first})
 	})
 }

@@ -11,7 +11,6 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/redoubtdb/redoubt/internal/crypto/tlsfiles"
-	"github.com/redoubtdb/redoubt/internal/storage/level"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 	"github.com/redoubtdb/redoubt/node/command/commandtest"
 	"github.com/redoubtdb/redoubt/node/endpoint"
@@ -49,7 +48,6 @@ func TestSidecarTakesADetour(t *testing.T) {
 			cfg.PrimaryListen, cfg.ReaderListen = "127.0.0.1:0", "127.0.0.1:0"
 			second := runNode(t, cfg)
 			waitRole(t, second, RoleReplica)
-			awaitTrue(t, "resumption", func() bool { return first.engine.Level() >= level.Resumption })
 
 			primary, readers := primaryPort(second), readerPort(second)
 			if through == "a server's relay" {

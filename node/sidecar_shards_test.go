@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
-	"github.com/redoubtdb/redoubt/internal/storage/level"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 	"github.com/redoubtdb/redoubt/node/command/commandtest"
 	"github.com/redoubtdb/redoubt/node/endpoint"
@@ -69,7 +68,7 @@ func TestSidecarServesClusterClients(t *testing.T) {
 	far, stopFar := beginNode(t, cfg)
 	waitRole(t, far, RolePrimary)
 	awaitTrue(t, "a replica", func() bool {
-		return canTakeOver(first.replicas(), "n1") && min(first.engine.Level(), second.engine.Level()) >= level.Resumption
+		return canTakeOver(first.replicas(), "n1")
 	})
 	h, err := endpoint.Open(endpoint.Config{ID: "host", Bind: "127.0.0.1", Etcd: etcd})
 	if err != nil {

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
-	"github.com/redoubtdb/redoubt/internal/storage/level"
 	"github.com/redoubtdb/redoubt/internal/test/sim/fabric"
 	"github.com/redoubtdb/redoubt/internal/test/sim/memetcd"
 	"github.com/redoubtdb/redoubt/node/command/commandtest"
@@ -40,7 +39,7 @@ func startTwoShards(s simulated) *twoShards {
 	}
 	for _, n := range c.nodes {
 		awaitTrue(s.t, "the nodes to know each other", func() bool {
-			return len(n.directory.Peers()) == 3 && n.engine.Level() == level.Newest && (n.Role() == RoleReplica || canTakeOver(n.replicas(), ""))
+			return len(n.directory.Peers()) == 3 && (n.Role() == RoleReplica || canTakeOver(n.replicas(), ""))
 		})
 	}
 

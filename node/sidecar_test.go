@@ -14,7 +14,6 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/internal/crypto/tlsfiles"
-	"github.com/redoubtdb/redoubt/internal/storage/level"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 	"github.com/redoubtdb/redoubt/node/command/commandtest"
 	"github.com/redoubtdb/redoubt/node/endpoint"
@@ -76,7 +75,7 @@ func TestSidecarOutlivesItsNodes(t *testing.T) {
 	second, stopSecond := beginNode(t, cfg)
 	ready := func(primary, replica *Node) {
 		awaitTrue(t, "a replica", func() bool {
-			return canTakeOver(primary.replicas(), replica.cfg.NodeID) && min(primary.engine.Level(), replica.engine.Level()) >= level.Resumption
+			return canTakeOver(primary.replicas(), replica.cfg.NodeID)
 		})
 	}
 	ready(first, second)

@@ -1,25 +1,12 @@
 package node
 
 import (
-	"context"
 	"fmt"
 	"regexp"
 	"testing"
 
-	"github.com/redoubtdb/redoubt/internal/storage/level"
-	"github.com/redoubtdb/redoubt/internal/test/testenv"
 	"github.com/redoubtdb/redoubt/node/command/commandtest"
 )
-
-func awaitDeliveryLevel(t *testing.T, n *Node) {
-	t.Helper()
-	testenv.Eventually(t, testenv.Patience, "the level to rise", func(context.Context) error {
-		if at := n.engine.Level(); at < level.StreamDelivery {
-			return fmt.Errorf("it is %d", at)
-		}
-		return nil
-	})
-}
 
 // expectClaim reads a reply to XREADGROUP CLAIM with one entry, whatever its idle time.
 func expectClaim(t *testing.T, c *commandtest.Talker, id string, deliveries int) {
@@ -32,7 +19,6 @@ func expectClaim(t *testing.T, c *commandtest.Talker, id string, deliveries int)
 
 func TestDeliveryStateSurvivesFailover(t *testing.T) {
 	p := newPair(t)
-	awaitDeliveryLevel(t, p.primary)
 	c, waits := commandtest.Talk(t, primaryPort(p.primary)), commandtest.Talk(t, primaryPort(p.replica))
 	c.Get("XGROUP CREATE s g 0 MKSTREAM")
 	c.Get("XCFGSET s IDMP-DURATION 86400")
@@ -65,7 +51,6 @@ func TestDeliveryStateSurvivesFailover(t *testing.T) {
 func TestBlockedClaims(t *testing.T) {
 	t.Parallel()
 	n := startNode(t, nil)
-	awaitDeliveryLevel(t, n)
 	c, first, second := talk(t, n), talk(t, n), talk(t, n)
 	c.Get("XGROUP CREATE s g 0 MKSTREAM")
 

@@ -5,6 +5,7 @@ import (
 	"context"
 	"log/slog"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
@@ -30,6 +31,8 @@ type upgrade struct {
 	now           func() time.Time
 	clockBelieved func() bool
 
+	reachedOldest atomic.Bool // see reachOldestLevel
+
 	// These belong to the node's current term.
 	beginning bool      // the shard is new, and the cluster may be
 	updated   time.Time // when advance last asked etcd
@@ -53,9 +56,9 @@ func (u *upgrade) watch(ctx context.Context) error {
 func (u *upgrade) saw(all []etcdfence.NodeInfo) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	u.reads, u.peers = level.Newest, 0
+	u.reads, u.peers = level.Newest, etcdfence.FinalizedLevel(all)
 	for _, n := range all {
-		u.reads, u.peers = min(u.reads, level.Said(n.Reads)), max(u.peers, n.Upgrade.Finalized)
+		u.reads = min(u.reads, level.Said(n.Reads))
 	}
 }
 
@@ -66,8 +69,11 @@ func (u *upgrade) hold() level.Hold {
 	return u.stored.Finalize(u.peers)
 }
 
-// describe is the state of a node whose shard is at a level.
+// describe is the state of a node that writes a level.
 func (u *upgrade) describe(at int) etcdfence.NodeUpgrade {
+	if !u.reachedOldest.Load() { // the shard may be lower, and other nodes would take this level as finalized
+		at = 0
+	}
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	h := u.stored.Finalize(at)

@@ -15,7 +15,6 @@ import (
 
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/history/verdict"
-	"github.com/redoubtdb/redoubt/internal/storage/level"
 	"github.com/redoubtdb/redoubt/internal/test/keytest"
 	"github.com/redoubtdb/redoubt/internal/test/sim/fabric"
 	"github.com/redoubtdb/redoubt/internal/test/sim/mems3"
@@ -36,7 +35,6 @@ func withVerifiedShard(t *testing.T, replicas int, masterKeys []string, test fun
 	simulate(t, func(t *testing.T, sim simulated) {
 		configure := func(c *Config) { c.EncryptionKeys, c.EnableDebugCommand = masterKeys, "yes" }
 		s := &verifiedShard{simulated: sim, primary: sim.start(configure)}
-		awaitTrue(t, "the newest level", func() bool { return s.primary.engine.Level() == level.Newest })
 		for i := range replicas {
 			cfg := s.config(fmt.Sprint("n", i+2))
 			configure(&cfg)

@@ -16,7 +16,7 @@ type Ending struct {
 // End makes the entry after p with which a region stops writing the log.
 func (p Position) End(epoch, timeMs int64, end Ending) *Entry {
 	e := p.Next(KindLogEnded, epoch, timeMs, append(binary.LittleEndian.AppendUint64(nil, end.Generation), end.Successor...))
-	e.Level = level.Regions
+	e.Level = level.Oldest
 	return e
 }
 

@@ -232,7 +232,7 @@ func TestKeyThatWaitsForOfflineNodesNeedsNoAction(t *testing.T) {
 	gone := keyring.Peer{ID: "gone", OfflineUntil: now}
 	for wait, peers := range map[bool][]keyring.Peer{true: {gone, gone}, false: {gone, {ID: "running"}}} {
 		f := healthy()
-		f.replica.Encryption.Waits = keyring.Decide(keyring.State{MasterKey: "new", Readable: true, Peers: peers}).Waits
+		f.replica.Encryption.Waits = keyring.Decide(keyring.State{MasterKey: "new", Peers: peers}).Waits
 		if c := Derive(f.Facts).Conditions[0]; strings.HasPrefix(c.Advice, "Wait") != wait {
 			t.Errorf("%+v", c)
 		}

@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"github.com/redoubtdb/redoubt/internal/base/bitmap"
-	"github.com/redoubtdb/redoubt/internal/storage/level"
 	"github.com/redoubtdb/redoubt/node/keyspace"
 )
 
@@ -15,7 +14,6 @@ type bitOperator struct {
 	apply   func(result []byte, others [][]byte)
 	alone   bool // it takes one source only
 	several bool // it takes two or more
-	level   int  // at which it is an effect
 }
 
 var bitOperators = []bitOperator{
@@ -23,10 +21,10 @@ var bitOperators = []bitOperator{
 	{name: "OR", apply: eachSource(bitmap.Or)},
 	{name: "XOR", apply: eachSource(bitmap.Xor)},
 	{name: "NOT", alone: true, apply: func(result []byte, _ [][]byte) { bitmap.Not(result) }},
-	{name: "DIFF", several: true, level: level.Imports, apply: onlyInFirst},
-	{name: "DIFF1", several: true, level: level.Imports, apply: onlyInOthers},
-	{name: "ANDOR", several: true, level: level.Imports, apply: inFirstAndOthers},
-	{name: "ONE", level: level.Imports, apply: inExactlyOne},
+	{name: "DIFF", several: true, apply: onlyInFirst},
+	{name: "DIFF1", several: true, apply: onlyInOthers},
+	{name: "ANDOR", several: true, apply: inFirstAndOthers},
+	{name: "ONE", apply: inExactlyOne},
 }
 
 func cmdBitOp(c *Ctx) {
@@ -76,11 +74,7 @@ func cmdBitOp(c *Ctx) {
 		result = make([]byte, longest)
 	}
 	op.compute(result, values)
-	if c.Writes(op.level) {
-		c.EffectSelf()
-	} else {
-		c.Effect(wordSET, dst, result)
-	}
+	c.EffectSelf()
 	c.overwrites(dst)
 	c.db().AdoptString(dst, result, keyspace.FormRaw)
 	c.Changed(EventString, "set", dst)

@@ -1,11 +1,9 @@
 package command
 
 import (
-	"encoding/binary"
 	"errors"
 	"slices"
 
-	"github.com/redoubtdb/redoubt/internal/storage/level"
 	"github.com/redoubtdb/redoubt/node/keyspace"
 	"github.com/redoubtdb/redoubt/snapshot/rdb"
 )
@@ -47,45 +45,6 @@ func restore(ks *keyspace.Keyspace, args [][]byte) restored {
 		r.portable, r.err = rdb.PortableDump(args[3], ref)
 	}
 	return r
-}
-
-// forOlderNodes is the value's dump in a form that nodes below level.Imports read; false if there is none.
-func (r restored) forOlderNodes(key, dump []byte) ([]byte, bool) {
-	const lastType, lastVersion, footer = 21, 12, 10
-	ref, _ := r.Lookup(key)
-	if h := ref.Hash(); h != nil && h.Expiring() > 0 {
-		return nil, false
-	}
-	if dump[0] <= lastType && binary.LittleEndian.Uint16(dump[len(dump)-footer:]) <= lastVersion {
-		return dump, true
-	}
-	dump, err := rdb.AppendDump(nil, ref, 0)
-	return dump, err == nil
-}
-
-// hasDeliveryState reports whether the value is a stream that needs level.StreamDelivery.
-func (r restored) hasDeliveryState(key []byte) bool {
-	ref, _ := r.Lookup(key)
-	s := ref.Stream()
-	return s != nil && s.HasDeliveryState()
-}
-
-// restoreLevel is the Level of RESTORE. A hash with field expiries raises it, and so does a stream
-// with idempotent producers or released entries, and a JSON document.
-func restoreLevel(args [][]byte) int {
-	const firstHash, lastHash, firstStream, lastStream = 22, 25, 26, 27 // such types in RDB
-	switch dump := args[3]; {
-	case len(dump) == 0:
-	case rdb.IsJSONDump(dump):
-		return level.JSON
-	case dump[0] >= firstHash && dump[0] <= lastHash:
-		return level.Imports
-	case dump[0] >= firstStream && dump[0] <= lastStream: // Redis 8.6 and later write every stream so
-		if restore(keyspace.New(keyspace.Config{Databases: 1}), args).hasDeliveryState(args[1]) {
-			return level.StreamDelivery
-		}
-	}
-	return 0
 }
 
 func prepareRestore(args [][]byte, cfg keyspace.Config) Prepared {
@@ -183,21 +142,6 @@ func cmdRestore(c *Ctx) {
 		c.Error("ERR Bad data format")
 		return
 	}
-	if ref, _ := aside.Lookup(key); ref.JSON() != nil && !c.Writes(level.JSON) {
-		c.NeedsLevel(level.JSON)
-		return
-	}
-	if !c.Writes(level.StreamDelivery) && aside.hasDeliveryState(key) {
-		c.NeedsLevel(level.StreamDelivery)
-		return
-	}
-	dump := aside.portable
-	if !c.Writes(level.Imports) {
-		if dump, ok = aside.forOlderNodes(key, dump); !ok {
-			c.NeedsLevel(level.Imports)
-			return
-		}
-	}
 	replaced := c.db().Delete(key)
 	if ttl > 0 && at <= c.Now && !c.timeless() {
 		if replaced {
@@ -209,7 +153,7 @@ func cmdRestore(c *Ctx) {
 	}
 	c.db().Adopt(aside.DB, key, at)
 	ro.setUsage(c, key)
-	c.Effect(wordRESTORE, key, c.digits(max(at, 0)), dump, wordABSTTL, wordREPLACE)
+	c.Effect(wordRESTORE, key, c.digits(max(at, 0)), aside.portable, wordABSTTL, wordREPLACE)
 	c.Changed(EventGeneric, "restore", key)
 	c.Out.OK()
 }

@@ -13,7 +13,6 @@ import (
 
 	"github.com/redoubtdb/redoubt/internal/base/respreply"
 	"github.com/redoubtdb/redoubt/internal/jobs/exporter/translate"
-	"github.com/redoubtdb/redoubt/internal/storage/level"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 	"github.com/redoubtdb/redoubt/node/command"
 	"github.com/redoubtdb/redoubt/node/command/commandtest"
@@ -40,7 +39,6 @@ func TestServersFollowExportedEffects(t *testing.T) {
 			replica, first := commandtest.Dial(t, startOracle(t, build).Addr), testenv.Seed(t, 0)
 			for seed := first; seed < first+uint64(testenv.Rounds(t, 3)); seed++ {
 				x := &exported{subject: newSubject(t, seed, time.Now().UnixMilli(), 2), target: target, server: replica}
-				x.ctx.Level = level.Newest
 				x.gen = &generator{Rand: rand.New(rand.NewPCG(seed, 4)), now: x.ctx.Now, requests: slices.Concat(common, more), sensible: true}
 				x.generate(sequenceLen)
 				x.fullSync()

@@ -10,7 +10,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/redoubtdb/redoubt/internal/storage/level"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 	"github.com/redoubtdb/redoubt/node/command"
 	"github.com/redoubtdb/redoubt/node/command/commandtest"
@@ -84,7 +83,7 @@ func newFollower(t *testing.T, build testenv.RedisBuild) *follower {
 	addr := startOracle(t, build).Addr
 	f := &follower{t: t, build: build, subject: newSubject(t, 0, time.Now().UnixMilli(), 2),
 		primary: commandtest.Dial(t, addr), stream: commandtest.Dial(t, addr), replica: commandtest.Dial(t, startOracle(t, build).Addr)}
-	f.subject.ctx.Foreign, f.subject.ctx.Level = true, level.Newest
+	f.subject.ctx.Foreign = true
 	f.primary.Do("CONFIG", "SET", "repl-diskless-sync", "no")
 	f.primary.Do("DEBUG", "SET-ACTIVE-EXPIRE", "0")
 	host, port, _ := net.SplitHostPort(addr)

@@ -1,9 +1,6 @@
 package command
 
-import (
-	"github.com/redoubtdb/redoubt/internal/storage/level"
-	"github.com/redoubtdb/redoubt/node/keyspace"
-)
+import "github.com/redoubtdb/redoubt/node/keyspace"
 
 // Fields that are past their expiry. No command sees one, and a hash that has no other is an expired key.
 // A primary deletes those that a command names, so that its effects mean the same where time plays no
@@ -128,7 +125,7 @@ func (c *Ctx) fieldsExpired(db, n int, effect ...[]byte) {
 
 // expiryEffect is EffectIn of a deletion that is nobody's doing.
 func (c *Ctx) expiryEffect(db int, args ...[]byte) {
-	if c.Mode == Primary && c.Level >= level.Encryption {
+	if c.Mode == Primary {
 		c.Unit.AddExpired(db, args...)
 	} else {
 		c.EffectIn(db, args...)

@@ -8,19 +8,15 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/redoubtdb/redoubt/internal/storage/level"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 	"github.com/redoubtdb/redoubt/node/command"
-	"github.com/redoubtdb/redoubt/node/command/commandtest"
 	"github.com/redoubtdb/redoubt/node/keyspace"
 	"github.com/redoubtdb/redoubt/wal"
 )
 
-// timedSubject is at the newest level and at millisecond 1000.
+// timedSubject is at millisecond 1000.
 func timedSubject(t *testing.T) *subject {
-	s := newSubject(t, 0, 1000, 2)
-	s.ctx.Level = level.Newest
-	return s
+	return newSubject(t, 0, 1000, 2)
 }
 
 // say runs a request, and returns its reply on one line.
@@ -79,18 +75,10 @@ func TestFieldEffects(t *testing.T) {
 	}
 }
 
-func TestFieldExpiryWaitsForItsLevel(t *testing.T) {
+func TestEffectsOfFieldsWithoutExpiry(t *testing.T) {
 	s := timedSubject(t)
-	s.say("HSETEX h EX 9 FIELDS 1 a 1")
-	reply, _ := s.do(raw("DUMP", "h"))
-	dump, _ := commandtest.Parse(reply)
 	s.say("HSET h a 1 b 2")
-	s.ctx.Level, s.strict = level.Imports-1, true
-	for _, r := range [][]string{{"HEXPIRE h 9 FIELDS 1 a"}, {"HGETEX h EX 9 FIELDS 1 a"}, {"HSETEX new EX 9 FIELDS 1 a 1"}, {"RESTORE h 0", dump.Text, "REPLACE"}} {
-		if got := s.say(r[0], r[1:]...); !strings.Contains(got, "needs all nodes") || !s.unit.Empty() {
-			t.Errorf("%s: %s, logged %q", r[0], got, s.lastEffects())
-		}
-	}
+	s.strict = true
 	for request, want := range map[string]string{"HSETEX h KEEPTTL FIELDS 1 a 3": "HSET h a 3", "HGETDEL h FIELDS 1 b": "HDEL h b", "HPERSIST h FIELDS 1 a": ""} {
 		if s.say(request); s.lastEffects() != want {
 			t.Errorf("%s logs %q", request, s.lastEffects())
@@ -98,8 +86,8 @@ func TestFieldExpiryWaitsForItsLevel(t *testing.T) {
 	}
 	// Later versions, and a later type although no field has an expiry.
 	for _, later := range [][]byte{footed(80, "\x00\x01v"), footed(13, "\x00\x01v"), footed(12, "\x16\x01\x00\x01f\x01v")} {
-		if got := s.say("RESTORE k 0", string(later), "REPLACE"); got != "+OK" || strings.Contains(s.lastEffects(), string(later)) {
-			t.Errorf("%q: %s, logged %q", later, got, s.lastEffects())
+		if got := s.say("RESTORE k 0", string(later), "REPLACE"); got != "+OK" {
+			t.Errorf("%q: %s", later, got)
 		}
 	}
 }

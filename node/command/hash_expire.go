@@ -3,7 +3,6 @@ package command
 import (
 	"strconv"
 
-	"github.com/redoubtdb/redoubt/internal/storage/level"
 	"github.com/redoubtdb/redoubt/node/keyspace"
 )
 
@@ -26,7 +25,7 @@ const (
 func hashExpireRows() []*Command {
 	set := func(name, how string, form expireForm) *Command {
 		return &Command{Name: name, Summary: "Sets the expiry of fields of a hash " + how, Since: "7.4.0", Arity: -6,
-			Flags: Write | Fast, KeySpecs: one(KeyRW | KeyUpdate), Level: AtLevel(level.Imports),
+			Flags: Write | Fast, KeySpecs: one(KeyRW | KeyUpdate),
 			Reply: ReplyShort, Effects: EffectsArguments, Handler: func(c *Ctx) { expireFields(c, form) }}
 	}
 	get := func(name, how string, form expireForm, reply ReplyKind, tips ...string) *Command {
@@ -48,28 +47,15 @@ func hashExpireRows() []*Command {
 			Since: "7.4.0", Arity: -5, Flags: Write | Fast, KeySpecs: one(KeyRW | KeyUpdate),
 			Reply: ReplyShort, Effects: EffectsArguments, Handler: cmdHPersist},
 		{Name: "hgetex", Summary: "Returns fields of a hash and changes their expiry",
-			Since: "8.0.0", Arity: -5, Flags: Write | Fast, KeySpecs: getEx, Level: fieldExpiryLevel,
+			Since: "8.0.0", Arity: -5, Flags: Write | Fast, KeySpecs: getEx,
 			Reply: ReplyRepeated, Effects: EffectsArguments, Handler: cmdHGetEx},
 		{Name: "hsetex", Summary: "Sets fields of a hash with an expiry",
-			Since: "8.0.0", Arity: -6, Flags: Write | DenyOOM | Fast, KeySpecs: one(KeyRW | KeyUpdate), Level: fieldExpiryLevel,
+			Since: "8.0.0", Arity: -6, Flags: Write | DenyOOM | Fast, KeySpecs: one(KeyRW | KeyUpdate),
 			Reply: ReplyShort, Effects: EffectsArguments, Handler: cmdHSetEx},
 		{Name: "hgetdel", Summary: "Returns fields of a hash and deletes them",
 			Since: "8.0.0", Arity: -5, Flags: Write | Fast, KeySpecs: one(KeyRW | KeyAccess | KeyDelete),
 			Reply: ReplyValues, Effects: EffectsArguments, Handler: cmdHGetDel},
 	}
-}
-
-// fieldExpiryLevel is the Level of HGETEX and HSETEX, which only an expiry among the options raises.
-func fieldExpiryLevel(args [][]byte) int {
-	for _, a := range args[2:] {
-		switch {
-		case EqualFold(a, "FIELDS"):
-			return 0
-		case EqualFold(a, "EX"), EqualFold(a, "PX"), EqualFold(a, "EXAT"), EqualFold(a, "PXAT"):
-			return level.Imports
-		}
-	}
-	return 0
 }
 
 // fieldEdit gives fields of the hash at the first argument one expiry, or none, or deletes them.
@@ -79,16 +65,9 @@ type fieldEdit struct {
 	changed [][]byte
 }
 
-// editFields begins an edit, which deletes if its time has come already. When ok is false it has been
-// answered that the shard cannot keep expiries yet.
-func (c *Ctx) editFields(at int64) (e fieldEdit, ok bool) {
-	timed := at != keyspace.NoExpire
-	e = fieldEdit{at: at, deletes: timed && at <= c.Now && !c.timeless()}
-	if timed && !e.deletes && !c.Writes(level.Imports) {
-		c.NeedsLevel(level.Imports)
-		return e, false
-	}
-	return e, true
+// editFields begins an edit, which deletes if its time has come already.
+func (c *Ctx) editFields(at int64) fieldEdit {
+	return fieldEdit{at: at, deletes: at != keyspace.NoExpire && at <= c.Now && !c.timeless()}
 }
 
 // apply edits a field that is there, and returns what became of it.
@@ -163,9 +142,8 @@ func expireFields(c *Ctx, form expireForm) {
 	if !ok || !r.parseExpire(c, form) {
 		return
 	}
-	if e, ok := c.editFields(r.at); ok {
-		e.answerOutcomes(c, h, r.fields, r.cond)
-	}
+	e := c.editFields(r.at)
+	e.answerOutcomes(c, h, r.fields, r.cond)
 }
 
 func cmdHPersist(c *Ctx) {
@@ -231,9 +209,10 @@ func cmdHGetEx(c *Ctx) {
 	}
 	if r.form == expireNone && !r.untimed {
 		c.fieldValues(h, r.fields)
-	} else if e, ok := c.editFields(r.at); ok {
-		e.answerValues(c, h, r.fields)
+		return
 	}
+	e := c.editFields(r.at)
+	e.answerValues(c, h, r.fields)
 }
 
 func cmdHSetEx(c *Ctx) {
@@ -246,10 +225,7 @@ func cmdHSetEx(c *Ctx) {
 	if !ok {
 		return
 	}
-	e, ok := c.editFields(r.at)
-	if !ok {
-		return
-	}
+	e := c.editFields(r.at)
 	if c.meet(h, r.fields, 2); !r.maySet(c, h) {
 		c.Out.Int(0)
 		return

@@ -5,7 +5,6 @@ import (
 	"sync"
 
 	"github.com/redoubtdb/redoubt/internal/data/jsondoc"
-	"github.com/redoubtdb/redoubt/internal/storage/level"
 	"github.com/redoubtdb/redoubt/node/keyspace"
 	"github.com/redoubtdb/redoubt/node/resp"
 )
@@ -45,7 +44,7 @@ func jsonRows() []*Command {
 	}
 	write := func(name, since string, arity int, flags Flags, reply ReplyKind, run func(*Ctx) error, summary string) *Command {
 		cmd := row(name, since, arity, flags, run, summary)
-		cmd.KeySpecs, cmd.Level = one(KeyRW|KeyAccess|KeyUpdate), AtLevel(level.JSON)
+		cmd.KeySpecs = one(KeyRW | KeyAccess | KeyUpdate)
 		cmd.Reply, cmd.Effects = reply, EffectsOneValue // it may log the whole document
 		return cmd
 	}
@@ -101,10 +100,6 @@ func jsonRows() []*Command {
 // jsonHandler adapts a function that either replies, or changes nothing and returns an error.
 func jsonHandler(run func(*Ctx) error) func(*Ctx) {
 	return func(c *Ctx) {
-		if c.Cmd.Flags&Write != 0 && !c.Writes(level.JSON) {
-			c.NeedsLevel(level.JSON)
-			return
-		}
 		if err := run(c); err != nil && c.valkeyClient() {
 			c.Error(valkeyError(err))
 		} else if err != nil {

@@ -14,16 +14,13 @@ import (
 	"testing"
 
 	"github.com/redoubtdb/redoubt/internal/data/jsondoc"
-	"github.com/redoubtdb/redoubt/internal/storage/level"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 	"github.com/redoubtdb/redoubt/node/command"
-	"github.com/redoubtdb/redoubt/snapshot/rdb"
 	"github.com/redoubtdb/redoubt/wal"
 )
 
 func newJSONSubject(t *testing.T, proto int) *subject {
 	s := newSubject(t, 1, 1000, proto)
-	s.ctx.Level = level.JSON
 	return s
 }
 
@@ -188,22 +185,6 @@ func TestJSONDelOfAnOlderServerKeepsTheKey(t *testing.T) {
 		` + del + ` -> -ERR wrong number of arguments for 'json.del' command`)
 	s.ctx.Foreign = true
 	s.converse(del + " -> :1 => JSON.SET k $ {}")
-}
-
-func TestJSONNeedsItsLevel(t *testing.T) {
-	s := newJSONSubject(t, 2)
-	s.ask("JSON.SET", "k", "$", "{}")
-	ref, _ := s.ks.DB(0).Lookup([]byte("k"))
-	dump, _ := rdb.AppendDump(nil, ref, 0)
-	for _, request := range [][]string{{"JSON.SET", "a", "$", "1"}, {"JSON.MSET", "b", "$", "1"}, {"JSON.MERGE", "c", "$", "1"}, {"RESTORE", "d", "0", string(dump)}} {
-		s.ctx.Level = level.JSON - 1
-		if got := s.ask(request...); !strings.Contains(got, "level 7") || !s.unit.Empty() || s.ctx.Cmd.CheckLevel(s.ctx.Args, s.ctx.Level) == nil {
-			t.Errorf("%s below its level: %s", request[0], got)
-		}
-		if s.ctx.Level = level.JSON; s.ask(request...) != "+OK" {
-			t.Errorf("%s fails at its level", request[0])
-		}
-	}
 }
 
 func repeatJSON(n int, format string) string {

@@ -6,7 +6,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/redoubtdb/redoubt/internal/storage/level"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 	"github.com/redoubtdb/redoubt/node/command/commandtest"
 	"github.com/redoubtdb/redoubt/node/keyspace"
@@ -35,7 +34,6 @@ func (l later) compare(t *testing.T) {
 		d := newDriver(t, redis.Addr, seed)
 		d.later, d.successes = &l, successes
 		d.gen.requests, d.gen.sensible, d.gen.exact = l.requests, true, l.exact
-		d.subject.ctx.Level = level.Newest
 		d.run(sequenceLen)
 		d.finish()
 		d.redis.Close()
@@ -108,43 +106,36 @@ func TestChangesEqualRedis74(t *testing.T) {
 
 // TestEffectsOfLaterCommands: they are in words that all nodes of the shard read.
 func TestEffectsOfLaterCommands(t *testing.T) {
-	const (
-		old, now = level.Imports - 1, level.Imports
-		stream   = "XADD s 1 a 1;XADD s 2 a 1;XADD s 3 a 1;XGROUP CREATE s g 0;XREADGROUP GROUP g c STREAMS s >;"
-	)
+	const stream = "XADD s 1 a 1;XADD s 2 a 1;XADD s 3 a 1;XGROUP CREATE s g 0;XREADGROUP GROUP g c STREAMS s >;"
 	for _, tt := range []struct {
-		level          int
 		requests, want string
 	}{
-		{old, "SET k a;SET k b IFEQ a EX 1", "SET k b PXAT 1700000001000"},
-		{old, "SET k a;SET k b IFNE a", ""},
-		{old, "SET k a;SET k b GET IFDEQ short", ""},
-		{old, "SET k a;DELEX k", "DEL k"},
-		{old, "SET k a;DELEX k IFNE b", "DEL k"},
-		{old, "SET k a;DELIFEQ k a", "DEL k"},
-		{old, "MSETEX 2 a 1 b 2 NX PX 5", "SET a 1 PXAT 1700000000005; SET b 2 PXAT 1700000000005"},
-		{old, "SET a 0 PXAT 1;MSETEX 1 a 1 KEEPTTL", "DEL a; SET a 1 KEEPTTL"},
-		{old, "INCREX k BYFLOAT 1.5 PX 5", "SET k 1.5 KEEPTTL; PEXPIREAT k 1700000000005"},
-		{old, "INCREX k UBOUND 0", ""},
-		{old, "SET a x;BITOP ONE d a", "SET d x"},
-		{now, "SET a x;BITOP ONE d a", "BITOP ONE d a"},
-		{old, "ZADD z 7 m;ZUNIONSTORE z 2 z z AGGREGATE COUNT", "DEL z; ZADD z 2 m"},
-		{now, "ZADD z 7 m;ZUNIONSTORE z 2 z z AGGREGATE COUNT", "ZUNIONSTORE z 2 z z AGGREGATE COUNT"},
-		{old, stream + "XACKDEL s g ACKED IDS 2 2 9", "XACK s g 2-0; XDEL s 2-0"},
-		{old, stream + "XDEL s 2;XDELEX s DELREF IDS 1 2", "XACK s g 2-0"},
-		{old, stream + "XTRIM s MINID 3 DELREF", "XACK s g 1-0 2-0; XTRIM s MAXLEN = 1"},
-		{old, stream + "XADD s KEEPREF MAXLEN 1 4 a 1", "XADD s MAXLEN = 1 4-0 a 1"},
-		{old, stream + "XACK s g 2;XADD s ACKED MAXLEN 0 4 a 1", ""},
-		{now, stream + "XACK s g 2;XADD s ACKED MAXLEN 0 4 a 1", "XADD s MAXLEN = 3 ACKED 4-0 a 1"},
-		{now, stream + "XACK s g 1;XTRIM s MAXLEN 0 ACKED", "XTRIM s MAXLEN = 2"},
+		{"SET k a;SET k b IFEQ a EX 1", "SET k b PXAT 1700000001000"},
+		{"SET k a;SET k b IFNE a", ""},
+		{"SET k a;SET k b GET IFDEQ short", ""},
+		{"SET k a;DELEX k", "DEL k"},
+		{"SET k a;DELEX k IFNE b", "DEL k"},
+		{"SET k a;DELIFEQ k a", "DEL k"},
+		{"MSETEX 2 a 1 b 2 NX PX 5", "SET a 1 PXAT 1700000000005; SET b 2 PXAT 1700000000005"},
+		{"SET a 0 PXAT 1;MSETEX 1 a 1 KEEPTTL", "DEL a; SET a 1 KEEPTTL"},
+		{"INCREX k BYFLOAT 1.5 PX 5", "SET k 1.5 KEEPTTL; PEXPIREAT k 1700000000005"},
+		{"INCREX k UBOUND 0", ""},
+		{"SET a x;BITOP ONE d a", "BITOP ONE d a"},
+		{"ZADD z 7 m;ZUNIONSTORE z 2 z z AGGREGATE COUNT", "ZUNIONSTORE z 2 z z AGGREGATE COUNT"},
+		{stream + "XACKDEL s g ACKED IDS 2 2 9", "XACK s g 2-0; XDEL s 2-0"},
+		{stream + "XDEL s 2;XDELEX s DELREF IDS 1 2", "XACK s g 2-0"},
+		{stream + "XTRIM s MINID 3 DELREF", "XACK s g 1-0 2-0; XTRIM s MAXLEN = 1"},
+		{stream + "XADD s KEEPREF MAXLEN 1 4 a 1", "XADD s MAXLEN = 1 4-0 a 1"},
+		{stream + "XACK s g 2;XADD s ACKED MAXLEN 0 4 a 1", "XADD s MAXLEN = 3 ACKED 4-0 a 1"},
+		{stream + "XACK s g 1;XTRIM s MAXLEN 0 ACKED", "XTRIM s MAXLEN = 2"},
 	} {
 		s := newSubject(t, 1, testNow, 2)
-		s.strict, s.ctx.Level = true, tt.level
+		s.strict = true
 		for request := range strings.SplitSeq(tt.requests, ";") {
 			s.do(raw(strings.Fields(request)...))
 		}
 		if got := s.effects(); got != tt.want {
-			t.Errorf("%s at level %d: effects %q, want %q", tt.requests, tt.level, got, tt.want)
+			t.Errorf("%s: effects %q, want %q", tt.requests, got, tt.want)
 		}
 	}
 }

@@ -6,7 +6,7 @@ import (
 	"github.com/redoubtdb/redoubt/internal/storage/level"
 )
 
-// Writes tells whether an effect that came with a level may be logged: all nodes of the
+// Writes tells whether an effect that came with a level above level.Oldest may be logged: all nodes of the
 // shard read it. An effect that is applied was logged.
 func (c *Ctx) Writes(level int) bool { return c.Mode == Replay || c.Level >= level }
 
@@ -16,7 +16,7 @@ func (c *Ctx) NeedsLevel(level int) { c.Error(c.Cmd.levelError(level, c.Level)) 
 
 // CheckLevel returns the error of a request that cannot be logged in a shard at the given level.
 func (c *Command) CheckLevel(args [][]byte, shard int) error {
-	if c.Level != nil && shard < level.Newest {
+	if c.Level != nil {
 		if needs := c.Level(args); needs > shard {
 			return c.levelError(needs, shard)
 		}
@@ -26,8 +26,5 @@ func (c *Command) CheckLevel(args [][]byte, shard int) error {
 
 func (c *Command) levelError(needs, shard int) Error {
 	return errorf("ERR '%s' needs all nodes of the shard to read level %d, and the shard is at level %d: %s",
-		strings.ReplaceAll(c.full, "|", " "), needs, max(shard, 1), level.Advice())
+		strings.ReplaceAll(c.full, "|", " "), needs, shard, level.Advice())
 }
-
-// AtLevel is the Command.Level of a command that always needs that level.
-func AtLevel(level int) func([][]byte) int { return func([][]byte) int { return level } }

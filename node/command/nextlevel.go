@@ -12,24 +12,24 @@ func nextLevelRows() []*Command {
 		return &Command{Name: name, Summary: summary, Group: "string", Since: "7.2.0", Arity: 3, Flags: Write | DenyOOM | Fast,
 			Categories: CatString, KeySpecs: one(KeyOW | KeyUpdate), Reply: ReplyShort, Effects: EffectsArguments, Handler: handler}
 	}
-	return []*Command{
-		row("nextlevel.set", "Sets a string; below the next level it is logged as SET.", func(c *Ctx) {
-			c.setNextLevel()
-			if c.Writes(level.Newest) {
-				c.EffectSelf()
-			} else {
-				c.Effect([]byte("SET"), c.Args[1], c.Args[2])
-			}
-		}),
-		row("nextlevel.only", "Sets a string; below the next level it is refused.", func(c *Ctx) {
-			if !c.Writes(level.Newest) {
-				c.NeedsLevel(level.Newest)
-				return
-			}
-			c.setNextLevel()
+	set := row("nextlevel.set", "Sets a string; below the next level it is logged as SET.", func(c *Ctx) {
+		c.setNextLevel()
+		if c.Writes(level.Newest) {
 			c.EffectSelf()
-		}),
-	}
+		} else {
+			c.Effect([]byte("SET"), c.Args[1], c.Args[2])
+		}
+	})
+	only := row("nextlevel.only", "Sets a string; below the next level it is refused.", func(c *Ctx) {
+		if !c.Writes(level.Newest) {
+			c.NeedsLevel(level.Newest)
+			return
+		}
+		c.setNextLevel()
+		c.EffectSelf()
+	})
+	only.Level = func([][]byte) int { return level.Newest }
+	return []*Command{set, only}
 }
 
 func (c *Ctx) setNextLevel() {

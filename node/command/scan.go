@@ -4,7 +4,6 @@ import (
 	"math"
 	"strconv"
 
-	"github.com/redoubtdb/redoubt/internal/storage/level"
 	"github.com/redoubtdb/redoubt/node/keyspace"
 )
 
@@ -57,9 +56,9 @@ func cmdDBSize(c *Ctx) { c.Out.Int(int64(c.db().Len())) }
 // clusterClient is a Session that knows which kind of port its client has reached.
 type clusterClient interface{ InClusterMode() bool }
 
-// cursors picks the form of the client's cursors. It is the short one outside cluster mode, once all nodes read that.
+// cursors picks the form of the client's cursors. It is the short one outside cluster mode.
 func (c *Ctx) cursors(format keyspace.CursorFormat) keyspace.CursorFormat {
-	if s, ok := c.Session.(clusterClient); c.Level < level.ShortCursors || ok && s.InClusterMode() {
+	if s, ok := c.Session.(clusterClient); ok && s.InClusterMode() {
 		return format
 	}
 	return format.Short()

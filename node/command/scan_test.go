@@ -8,7 +8,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/redoubtdb/redoubt/internal/storage/level"
 	"github.com/redoubtdb/redoubt/node/keyspace"
 	"github.com/redoubtdb/redoubt/node/resp"
 )
@@ -45,7 +44,6 @@ func wantCompleteScans(t *testing.T, n int, from string, at func(step int) *keys
 		cursor, seen := from, map[string]bool{}
 		for step := 0; step == 0 || cursor != "0" && step < n; step++ {
 			c := Ctx{KS: at(step), Args: bytesOf(request + " " + cursor + " COUNT 50 MATCH e*"), Out: &resp.Writer{}}
-			c.Level = level.ShortCursors - step%3%2 // nodes hear of the level at different times
 			handler(&c)
 			lines := bytes.Split(c.Out.B, []byte("\r\n"))
 			if len(lines) > finishAtOnce && n > finishAtOnce {
@@ -57,8 +55,8 @@ func wantCompleteScans(t *testing.T, n int, from string, at func(step int) *keys
 			if c.KS.Config().Slots && !strings.Contains(request, " ") {
 				limit = 1e14
 			}
-			if short := number < limit; number != 0 && short != (c.Level >= level.ShortCursors) {
-				t.Fatalf("%s at level %d returns the cursor %s", request, c.Level, cursor)
+			if number >= limit {
+				t.Fatalf("%s returns the cursor %s", request, cursor)
 			}
 			for _, line := range lines {
 				if bytes.HasPrefix(line, []byte("e")) {

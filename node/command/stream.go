@@ -1,9 +1,6 @@
 package command
 
-import (
-	"github.com/redoubtdb/redoubt/internal/storage/level"
-	"github.com/redoubtdb/redoubt/node/keyspace"
-)
+import "github.com/redoubtdb/redoubt/node/keyspace"
 
 func streamRows() []*Command {
 	const (
@@ -11,14 +8,13 @@ func streamRows() []*Command {
 		update = KeyRW | KeyUpdate
 	)
 	volatile := []string{TipNondeterministic}
-	delivery := AtLevel(level.StreamDelivery)
 	rows := []*Command{
 		{Name: "xadd", Summary: "Appends an entry to a stream",
-			Since: "5.0.0", Arity: -5, Flags: Write | DenyOOM | Fast, Tips: volatile, Level: trimLevel,
+			Since: "5.0.0", Arity: -5, Flags: Write | DenyOOM | Fast, Tips: volatile,
 			Reply: ReplyShort, Effects: EffectsArguments, Handler: cmdXAdd, Prepare: prepareXAdd,
 			KeySpecs: []KeySpec{{Notes: "UPDATE instead of INSERT because of the optional trimming feature", Flags: update, Index: 1, Step: 1}}},
 		{Name: "xtrim", Summary: "Removes entries from the beginning of a stream",
-			Since: "5.0.0", Arity: -4, Flags: Write, KeySpecs: one(KeyRW | KeyDelete), Tips: volatile, Level: trimLevel,
+			Since: "5.0.0", Arity: -4, Flags: Write, KeySpecs: one(KeyRW | KeyDelete), Tips: volatile,
 			Reply: ReplyShort, Effects: EffectsArguments, Handler: cmdXTrim},
 		{Name: "xdel", Summary: "Deletes entries of a stream",
 			Since: "5.0.0", Arity: -3, Flags: Write | Fast, KeySpecs: one(KeyRW | KeyDelete),
@@ -33,10 +29,10 @@ func streamRows() []*Command {
 			Since: "5.0.0", Arity: -3, Flags: Write | DenyOOM | Fast, KeySpecs: one(update),
 			Reply: ReplyShort, Effects: EffectsArguments, Handler: cmdXSetID},
 		{Name: "xcfgset", Summary: "Sets how long a stream remembers idempotent IDs, and how many",
-			Since: "8.6.0", Arity: -2, Flags: Write | Fast, KeySpecs: one(update), Level: delivery,
+			Since: "8.6.0", Arity: -2, Flags: Write | Fast, KeySpecs: one(update),
 			Reply: ReplyShort, Effects: EffectsArguments, Handler: cmdXCfgSet},
 		{Name: "xidmprecord", Summary: "Records the idempotent ID of an existing entry",
-			Since: "8.6.2", Arity: 5, Flags: Write | DenyOOM | Fast, KeySpecs: one(update), Level: delivery,
+			Since: "8.6.2", Arity: 5, Flags: Write | DenyOOM | Fast, KeySpecs: one(update),
 			Reply: ReplyShort, Effects: EffectsArguments, Handler: cmdXIdmpRecord},
 		{Name: "xlen", Summary: "Counts the entries of a stream",
 			Since: "5.0.0", Arity: 2, Flags: ReadOnly | Fast, KeySpecs: one(KeyRO), Reply: ReplyShort, Handler: cmdXLen},
@@ -53,7 +49,7 @@ func streamRows() []*Command {
 			Since: "5.0.0", Arity: -4, Flags: Write | Fast, KeySpecs: one(update),
 			Reply: ReplyShort, Effects: EffectsArguments, Handler: cmdXAck},
 		{Name: "xnack", Summary: "Releases pending entries so that any consumer can claim them",
-			Since: "8.8.0", Arity: -7, Flags: Write | Fast, KeySpecs: one(update), Level: delivery,
+			Since: "8.8.0", Arity: -7, Flags: Write | Fast, KeySpecs: one(update),
 			Reply: ReplyShort, Effects: EffectsArguments, Handler: cmdXNack},
 		{Name: "xpending", Summary: "Tells what is pending in a group",
 			Since: "5.0.0", Arity: -3, Flags: ReadOnly, KeySpecs: one(access), Tips: volatile, Handler: cmdXPending},

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"math"
 
-	"github.com/redoubtdb/redoubt/internal/storage/level"
 	"github.com/redoubtdb/redoubt/node/keyspace"
 	"github.com/redoubtdb/redoubt/node/resp"
 )
@@ -69,37 +68,7 @@ options:
 		}
 	}
 	a.idArg = o.Pos
-	if a.pid != nil && !c.Writes(level.StreamDelivery) {
-		c.NeedsLevel(level.StreamDelivery)
-		return false
-	}
 	return a.checkTrim(c, xadd)
-}
-
-// trimLevel is the Level of XADD and XTRIM, which idempotence and trimming with ACKED raise.
-func trimLevel(args [][]byte) int {
-	var trims, acked bool
-options:
-	for i := 2; i < len(args); i++ {
-		switch a := args[i]; {
-		case EqualFold(a, "MAXLEN"), EqualFold(a, "MINID"):
-			if trims, i = true, i+1; i < len(args) && (EqualFold(args[i], "~") || EqualFold(args[i], "=")) {
-				i++
-			}
-		case EqualFold(a, "LIMIT"):
-			i++
-		case EqualFold(a, "ACKED"):
-			acked = true
-		case EqualFold(a, "IDMP"), EqualFold(a, "IDMPAUTO"):
-			return level.StreamDelivery
-		case !EqualFold(a, "NOMKSTREAM") && !EqualFold(a, "KEEPREF") && !EqualFold(a, "DELREF"):
-			break options
-		}
-	}
-	if trims && acked {
-		return level.Imports
-	}
-	return 0
 }
 
 // parseThreshold reads what follows MAXLEN or MINID, of which the option's value is the
@@ -135,9 +104,6 @@ func (a *streamAdd) checkTrim(c *Ctx, xadd bool) bool {
 	case a.hasLimit && !a.trim.Approximate:
 		c.Error("ERR syntax error, LIMIT cannot be used without the special ~ option")
 		return false
-	case a.trims && a.refs == refsAcked && !c.Writes(level.Imports):
-		c.NeedsLevel(level.Imports)
-		return false
 	case !a.hasLimit && a.trim.Approximate:
 		a.trim.Limit = defaultTrimLimit(c.KS.Config().StreamNodeMaxEntries)
 	}
@@ -155,7 +121,7 @@ func defaultTrimLimit(blockEntries int) int64 {
 
 func prepareXAdd(args [][]byte, _ keyspace.Config) Prepared {
 	var a streamAdd
-	c := &Ctx{Args: args, KS: keyspace.New(keyspace.Config{Databases: 1}), Level: level.Newest, Out: &resp.Writer{}}
+	c := &Ctx{Args: args, KS: keyspace.New(keyspace.Config{Databases: 1}), Out: &resp.Writer{}}
 	if !a.parse(c, true) || a.idArg+1 >= len(args) || (len(args)-a.idArg)%2 == 0 {
 		return nil
 	}

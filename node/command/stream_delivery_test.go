@@ -8,7 +8,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/redoubtdb/redoubt/internal/storage/level"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 	"github.com/redoubtdb/redoubt/node/command/commandtest"
 )
@@ -139,7 +138,7 @@ func TestDeliveryEqualsRedis8(t *testing.T) {
 
 func deliverySubject(t *testing.T, now int64) *subject {
 	s := newSubject(t, 1, now, 2)
-	s.strict, s.ctx.Level = true, level.StreamDelivery
+	s.strict = true
 	return s
 }
 
@@ -172,28 +171,20 @@ func TestDeliveryEffects(t *testing.T) {
 	const id = "1700000000000-0"
 	for _, tt := range []struct {
 		requests, want string
-		older          bool // it also works below the level
 	}{
-		{"XADD s IDMP p i * a 1", "XADD s " + id + " a 1; XIDMPRECORD s p i " + id, false},
-		{"XADD s KEEPREF MAXLEN 0 IDMP p i * a 1", "XADD s " + id + " a 1; XIDMPRECORD s p i " + id + "; XTRIM s MAXLEN = 0", false},
-		{"XADD s IDMPAUTO p * a 1;XADD s IDMPAUTO p * a 1", "", false},
-		{"XADD s 1 a 1;XCFGSET s IDMP-MAXSIZE 5", "XCFGSET s IDMP-MAXSIZE 5", false},
-		{"XADD s 1 a 1;XCFGSET s IDMP-MAXSIZE 100", "", false},
-		{"XADD s 1 a 1;XIDMPRECORD s p i 1", "XIDMPRECORD s p i 1-0", false},
-		{threePending + ";XNACK s g FAIL IDS 1 2", "XNACK s g FAIL IDS 1 2", false},
-		{threePending + ";XNACK s g FAIL IDS 1 9", "", false},
-		{threePending + ";XREADGROUP GROUP g d CLAIM 0 COUNT 2 STREAMS s >", "XCLAIM s g d 0 1-0 2-0 TIME 1700000000000 RETRYCOUNT 2 FORCE JUSTID", true},
+		{"XADD s IDMP p i * a 1", "XADD s " + id + " a 1; XIDMPRECORD s p i " + id},
+		{"XADD s KEEPREF MAXLEN 0 IDMP p i * a 1", "XADD s " + id + " a 1; XIDMPRECORD s p i " + id + "; XTRIM s MAXLEN = 0"},
+		{"XADD s IDMPAUTO p * a 1;XADD s IDMPAUTO p * a 1", ""},
+		{"XADD s 1 a 1;XCFGSET s IDMP-MAXSIZE 5", "XCFGSET s IDMP-MAXSIZE 5"},
+		{"XADD s 1 a 1;XCFGSET s IDMP-MAXSIZE 100", ""},
+		{"XADD s 1 a 1;XIDMPRECORD s p i 1", "XIDMPRECORD s p i 1-0"},
+		{threePending + ";XNACK s g FAIL IDS 1 2", "XNACK s g FAIL IDS 1 2"},
+		{threePending + ";XNACK s g FAIL IDS 1 9", ""},
+		{threePending + ";XREADGROUP GROUP g d CLAIM 0 COUNT 2 STREAMS s >", "XCLAIM s g d 0 1-0 2-0 TIME 1700000000000 RETRYCOUNT 2 FORCE JUSTID"},
 	} {
 		s := deliverySubject(t, testNow)
 		if s.run(tt.requests); s.effects() != tt.want {
 			t.Errorf("%s: effects %q, want %q", tt.requests, s.effects(), tt.want)
-		}
-		s = deliverySubject(t, testNow)
-		s.ctx.Level--
-		reply := s.run(tt.requests)
-		queued := s.ctx.Cmd.CheckLevel(s.ctx.Args, s.ctx.Level)
-		if strings.Contains(reply, "needs all nodes") == tt.older || (queued == nil) != tt.older || s.unit.Empty() == tt.older {
-			t.Errorf("%s below the level: %q with effects %q; when queued: %v", tt.requests, reply, s.effects(), queued)
 		}
 	}
 }
@@ -260,20 +251,5 @@ func TestDeliveryStateInDumps(t *testing.T) {
 				t.Errorf("%.40s\nthe original: %.2000s\n    restored: %.2000s", request, want, got)
 			}
 		}
-
-		old := deliverySubject(t, testNow)
-		old.ctx.Level--
-		reply, cmd := old.do(raw("RESTORE", "s", "0", dump.Text))
-		if !strings.Contains(string(reply), "needs all nodes") || cmd.CheckLevel(old.ctx.Args, old.ctx.Level) == nil {
-			t.Errorf("RESTORE below the level: %s", reply)
-		}
-	}
-
-	// Redis writes every stream in its newest form. One without such state needs no new level.
-	redis.Do("XADD", "plain", "1", "a", "1")
-	dump, _ := commandtest.Parse(redis.Do("DUMP", "plain"))
-	s.ctx.Level--
-	if reply, cmd := s.do(raw("RESTORE", "plain", "0", dump.Text)); reply[0] != '+' || cmd.CheckLevel(s.ctx.Args, s.ctx.Level) != nil {
-		t.Errorf("RESTORE of a plain stream below the level: %s", reply)
 	}
 }

@@ -1,10 +1,6 @@
 package command
 
-import (
-	"math"
-
-	"github.com/redoubtdb/redoubt/internal/storage/level"
-)
+import "math"
 
 // streamNack is what XNACK is asked for.
 type streamNack struct {
@@ -57,10 +53,6 @@ func (q *streamNack) parse(c *Ctx) (ok bool) {
 }
 
 func cmdXNack(c *Ctx) {
-	if !c.Writes(level.StreamDelivery) {
-		c.NeedsLevel(level.StreamDelivery)
-		return
-	}
 	key := c.Args[1]
 	s, ok := c.writeStream(key)
 	if !ok {

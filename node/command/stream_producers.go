@@ -9,7 +9,6 @@ import (
 	"github.com/zeebo/xxh3"
 
 	"github.com/redoubtdb/redoubt/internal/base/large"
-	"github.com/redoubtdb/redoubt/internal/storage/level"
 	"github.com/redoubtdb/redoubt/node/keyspace"
 )
 
@@ -112,13 +111,9 @@ func (c *Ctx) recordIdempotent(key []byte, s *keyspace.Stream, q idempotence, id
 	c.Effect(wordXIDMPRECORD, key, q.pid, q.iid, id.Append(text[:0]))
 }
 
-// existingStream is writeStream for a command that needs level.StreamDelivery and the key; when it
+// existingStream is writeStream for a command that needs the key; when it
 // returns nil an error has been answered.
 func (c *Ctx) existingStream(key []byte) *keyspace.Stream {
-	if !c.Writes(level.StreamDelivery) {
-		c.NeedsLevel(level.StreamDelivery)
-		return nil
-	}
 	s, ok := c.writeStream(key)
 	if ok && s == nil {
 		c.Error(ErrNoKey)

@@ -6,7 +6,7 @@ import (
 	"github.com/redoubtdb/redoubt/node/keyspace"
 )
 
-// The CLAIM option of XREADGROUP. Its effect is XCLAIM, as for any delivery, so it works at every level.
+// The CLAIM option of XREADGROUP. Its effect is XCLAIM, as for any delivery.
 
 // parseClaim reads argument i as the option's value; when ok is false an error has been answered.
 func (r *streamRead) parseClaim(c *Ctx, i int, grouped bool) (ok bool) {

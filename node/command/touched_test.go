@@ -8,7 +8,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/redoubtdb/redoubt/internal/storage/level"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 	"github.com/redoubtdb/redoubt/node/command"
 	"github.com/redoubtdb/redoubt/node/keyspace"
@@ -175,7 +174,7 @@ type probe struct {
 func newProbe(t *testing.T, table *command.Table, seed uint64, cfg keyspace.Config) *probe {
 	p := &probe{t: t, rand: rand.New(rand.NewPCG(seed, 3)), table: table, seen: map[string]bool{}, changed: map[string]bool{}}
 	p.ctx = command.Ctx{
-		KS: keyspace.New(cfg), Level: level.Newest, StringLimit: 1 << 16,
+		KS: keyspace.New(cfg), StringLimit: 1 << 16,
 		Out: &resp.Writer{}, Unit: &wal.Unit{}, Listener: p, Session: p, Rand: p.rand,
 	}
 	return p

@@ -9,7 +9,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/redoubtdb/redoubt/internal/storage/level"
 	"github.com/redoubtdb/redoubt/node/command"
 	"github.com/redoubtdb/redoubt/node/keyspace"
 	"github.com/redoubtdb/redoubt/node/resp"
@@ -27,7 +26,7 @@ type unitRunner struct {
 func newUnitRunner(tb testing.TB) *unitRunner {
 	ks := keyspace.New(keyspace.Config{InlineCollections: true})
 	tb.Cleanup(ks.Close)
-	return &unitRunner{command.Ctx{KS: ks, Now: 1, Level: level.JSON, Out: &resp.Writer{}, Unit: &wal.Unit{}}, tb, newTable(), ks.Undo()}
+	return &unitRunner{command.Ctx{KS: ks, Now: 1, Out: &resp.Writer{}, Unit: &wal.Unit{}}, tb, newTable(), ks.Undo()}
 }
 
 func parseUnit(text string) (unit [][][]byte) {

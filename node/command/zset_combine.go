@@ -8,7 +8,6 @@ import (
 	"slices"
 	"unsafe"
 
-	"github.com/redoubtdb/redoubt/internal/storage/level"
 	"github.com/redoubtdb/redoubt/node/keyspace"
 )
 
@@ -331,7 +330,7 @@ func answerCombined(c *Ctx, form *zcombineForm, operation zoperation) {
 
 func storeCombined(c *Ctx, form *zcombineForm, operation zoperation, event string) {
 	if q, ok := form.parse(c, 2); ok {
-		c.storeZSet(c.Args[1], operation(&q), event, !q.counts || c.Writes(level.Imports))
+		c.storeZSet(c.Args[1], operation(&q), event, true)
 	}
 }
 

@@ -72,7 +72,7 @@ func (ks *Keyspace) KeyCursors() CursorFormat {
 	return f
 }
 
-// Short returns the format that encodes the short form. Versions before format level 12 restart a scan at such a cursor.
+// Short returns the format that encodes the short form.
 func (f CursorFormat) Short() CursorFormat {
 	f.short = true
 	return f

@@ -2,7 +2,7 @@ package keyspace
 
 import "encoding/json"
 
-// ExportEntry is the name under which an Import holds an ExportStop instead of sources. It needs level.Exports.
+// ExportEntry is the name under which an Import holds an ExportStop instead of sources.
 const ExportEntry = "export:"
 
 // ExportStop records that a shard's writes are stopped for a switch to another server.

@@ -31,9 +31,7 @@ type State struct {
 	Held      Record
 	// Floor is the generation that is written at least, since the log is or may be encrypted with it; 0: the log is plain.
 	Floor uint32
-	// Readable: the shard is at a level that has encrypted entries.
-	Readable bool
-	Peers    []Peer
+	Peers []Peer
 }
 
 // Decision is what the primary does.
@@ -46,9 +44,6 @@ type Decision struct {
 // Decide begins encryption, takes a new data key into use and changes the master key, each when no node is left behind
 // by it.
 func Decide(s State) Decision {
-	if !s.Readable && s.Floor == 0 {
-		return Decision{Waits: "nodes of an older version may still come back, see level_held_by in INFO"}
-	}
 	d := Decision{Write: s.Held.Generation, Advance: s.Held.Wrapped.Key != s.MasterKey}
 	wanted := d.Advance
 	var waits []string

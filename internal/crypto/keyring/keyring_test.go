@@ -128,17 +128,15 @@ func TestDecide(t *testing.T) {
 	for name, c := range map[string]struct {
 		held           Record
 		floor          uint32
-		older          bool
 		peer           Peer
 		write          uint32
 		advance, waits bool
 	}{
-		"older nodes may come back":  {older: true, peer: Peer{MasterKey: "K"}, waits: true},
 		"a node has no master key":   {waits: true},
 		"all have it":                {peer: Peer{MasterKey: "K"}, advance: true},
 		"one has not unwrapped":      {held: under(1, "K"), peer: Peer{MasterKey: "K"}, waits: true},
 		"all hold it":                {held: under(1, "K"), peer: Peer{Holds: 1}, write: 1},
-		"never back to plain text":   {held: under(1, "K"), floor: 1, older: true, write: 1},
+		"never back to plain text":   {held: under(1, "K"), floor: 1, write: 1},
 		"one lacks the newer":        {held: under(2, "K"), floor: 1, peer: Peer{Holds: 1}, write: 1, waits: true},
 		"never back to an older":     {held: under(2, "K"), floor: 2, peer: Peer{Holds: 1}, write: 2, waits: true},
 		"one is starting":            {held: under(2, "K"), floor: 1, write: 2},
@@ -151,7 +149,7 @@ func TestDecide(t *testing.T) {
 		"offline and can unwrap":       {held: under(2, "K"), floor: 1, peer: Peer{MasterKey: "K", Holds: 1, OfflineUntil: later}, write: 2},
 		"offline and cannot":           {held: under(2, "K"), floor: 1, peer: Peer{MasterKey: "K", Holds: 1, Failing: true, OfflineUntil: later}, write: 1, waits: true},
 	} {
-		d := Decide(State{MasterKey: "K", Held: c.held, Floor: c.floor, Readable: !c.older, Peers: []Peer{c.peer}})
+		d := Decide(State{MasterKey: "K", Held: c.held, Floor: c.floor, Peers: []Peer{c.peer}})
 		if d.Write != c.write || d.Advance != c.advance || (d.Waits != "") != c.waits {
 			t.Errorf("%s: %+v", name, d)
 		}

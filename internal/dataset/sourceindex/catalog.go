@@ -14,7 +14,6 @@ import (
 
 	"github.com/redoubtdb/redoubt/internal/base/printable"
 	"github.com/redoubtdb/redoubt/internal/data/search/schema"
-	"github.com/redoubtdb/redoubt/internal/storage/level"
 	"github.com/redoubtdb/redoubt/node/keyspace"
 	"github.com/redoubtdb/redoubt/snapshot/rdb"
 )
@@ -114,15 +113,6 @@ func (c *Catalog) Names() (names []string, complete bool) {
 		}
 	}
 	return names, c.indexes[unreadable] == nil
-}
-
-// LimitTo makes the indexes unsupported that a shard at a format level cannot store.
-func (c *Catalog) LimitTo(at int) {
-	for _, x := range c.indexes {
-		if needs := schema.Level(x.args); needs > at {
-			x.reject(fmt.Errorf("it needs format level %d; %s", needs, level.Advice()))
-		}
-	}
 }
 
 // Unsupported has a line for each index that cannot be imported.

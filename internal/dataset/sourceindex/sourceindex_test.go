@@ -10,7 +10,6 @@ import (
 
 	"google.golang.org/protobuf/encoding/protowire"
 
-	"github.com/redoubtdb/redoubt/internal/storage/level"
 	"github.com/redoubtdb/redoubt/internal/test/searchdata"
 	"github.com/redoubtdb/redoubt/node/keyspace"
 	"github.com/redoubtdb/redoubt/snapshot/rdb"
@@ -192,19 +191,5 @@ func TestMergeOfShards(t *testing.T) {
 			t.Fatalf("%s: %v, %v", step.script, conflicts, err)
 		}
 		want(t, Of(all), step.want)
-	}
-}
-
-func TestIndexesAboveTheTargetsLevelAreNamed(t *testing.T) {
-	c, err := Parse(` 0 "new" 0 "" 0 5 "FILTER" "@t" "SCHEMA" "t" "TAG" 0 "old" 0 "" 0 3 "SCHEMA" "t" "TAG"`)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if c.LimitTo(level.IndexOptions); c.Check() != nil {
-		t.Error(c.Check())
-	}
-	c.LimitTo(level.IndexOptions - 1)
-	if got := c.Unsupported(); len(got) != 1 || !strings.Contains(got[0], `"new" (it needs format level 9`) {
-		t.Errorf("got %q", got)
 	}
 }

@@ -7,10 +7,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/base/respreply"
 	"github.com/redoubtdb/redoubt/internal/jobs/importer"
-	"github.com/redoubtdb/redoubt/internal/storage/level"
 	"github.com/redoubtdb/redoubt/internal/test/cluster"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 	"github.com/redoubtdb/redoubt/s3segments"
@@ -149,20 +147,6 @@ func (s *source) awaitSealed() {
 		}
 		return err
 	})
-}
-
-// awaitLevel waits until a new sharded cluster allows a switch. Its shards accept writes a moment earlier.
-func (s *source) awaitLevel(shards int) {
-	s.t.Helper()
-	for shard := range shards {
-		testenv.Eventually(s.t, patience, "the format level rises", func(ctx context.Context) error {
-			at, err := etcdfence.Open(s.Client, s.Name, shard, etcdfence.Options{}).Level(ctx)
-			if err == nil && at < level.Exports {
-				err = fmt.Errorf("shard %d is at level %d", shard, at)
-			}
-			return err
-		})
-	}
 }
 
 func (s *source) addr(shard int) string { return fmt.Sprint("127.0.0.1:", s.port+shard) }

@@ -144,7 +144,6 @@ func TestSwitchAndExporterDieBetweenTwoPromotions(t *testing.T) {
 	}
 	ours[0].await("SET b 1", "OK")
 	ours[1].await("SET a 1", "OK")
-	s.awaitLevel(2)
 	s.serve()
 	first, second := s.startConfigured(testenv.RedisDebian, 0, withAOF...), s.startConfigured(testenv.RedisDebian, 1, withAOF...)
 	first.awaitLink()

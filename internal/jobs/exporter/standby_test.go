@@ -1,11 +1,9 @@
 package exporter
 
 import (
-	"fmt"
 	"strings"
 	"testing"
 
-	"github.com/redoubtdb/redoubt/internal/storage/level"
 	"github.com/redoubtdb/redoubt/internal/test/cluster"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 )
@@ -17,9 +15,6 @@ func TestExportFromAStandby(t *testing.T) {
 	east.primary().writeEveryType(testenv.RedisDebian, "copied")
 	east.StartMirror(t, west.Target)
 	west.CreateStandby(t, east.Target)
-	// A new standby would reach the level only after level.Memory.
-	_, err := west.Client.Put(t.Context(), "/redoubt/shop/shards/0000/level", fmt.Sprintf(`{"level":%d}`, level.Newest))
-	must(t, err)
 	west.StartMirror(t, east.Target)
 	standby := peer{t, west.StartNode(cluster.NodeOptions{Flags: []string{"--segment-age", "1s"}}).Addr}
 	standby.await("EXISTS copieds", "1")

@@ -16,7 +16,6 @@ import (
 	"github.com/redoubtdb/redoubt/internal/jobs/exporter/translate"
 	"github.com/redoubtdb/redoubt/internal/jobs/importer"
 	"github.com/redoubtdb/redoubt/internal/jobs/importer/wire"
-	"github.com/redoubtdb/redoubt/internal/storage/level"
 	"github.com/redoubtdb/redoubt/node/keyspace"
 )
 
@@ -241,11 +240,7 @@ func (p *pair) checkShard(ctx context.Context) error {
 	if state.Sealed.Mode.Phase != etcdfence.Writing {
 		return errors.New("the cluster is a standby in this region, or is changing roles: run the switch in the primary region")
 	}
-	at, err := p.shard.Fence.Level(ctx)
-	if err == nil && at < level.Exports {
-		err = fmt.Errorf("shard %d is at format level %d, and a switch needs level %d: %s", p.shard.Number, at, level.Exports, level.Advice())
-	}
-	return err
+	return nil
 }
 
 func (p *pair) takeNotes(in wire.Info) error {

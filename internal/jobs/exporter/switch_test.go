@@ -12,7 +12,6 @@ import (
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/history/clusterlog"
 	"github.com/redoubtdb/redoubt/internal/jobs/importer"
-	"github.com/redoubtdb/redoubt/internal/storage/level"
 	"github.com/redoubtdb/redoubt/internal/test/cluster"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 	"github.com/redoubtdb/redoubt/node/observer"
@@ -199,7 +198,6 @@ func TestShardedExport(t *testing.T) {
 		theirs[shard].follow(s.addr(shard))
 		ours[shard].do("INCR " + key)
 	}
-	s.awaitLevel(2)
 	s.says(2, "export --switch --to "+theirs[0].addr, "one --to for each")
 	s.says(1, "export --switch --to "+theirs[1].addr+" --to "+theirs[0].addr, "it follows shard 1")
 	contains(t, s.switchWith(patience, "REPLICAOF", func(nc net.Conn) { nc.Close() }, theirs...), "not confirmed")
@@ -216,14 +214,6 @@ func TestShardedExport(t *testing.T) {
 	testenv.Start(t, s.Command("reshard", "--shards", "1", "--yes"))
 	s.awaitExit("the cluster is resharding")
 	contains(t, theirs[0].do("EXISTS a"), "0")
-}
-
-func TestSwitchNeedsAFinalizedUpgrade(t *testing.T) {
-	testenv.Extended(t)
-	s, server := startSource(t, 0), startTarget(t, testenv.RedisDebian)
-	must(t, s.Shard.BeginLevel(t.Context(), level.Exports-1))
-	_, err := Switch{Shards: []clusterlog.Shard{{Fence: s.Shard}}, Targets: []importer.Server{{Address: server.addr}}}.Run(t.Context())
-	contains(t, fmt.Sprint(err), "redoubt upgrade finalize", "Nothing was changed")
 }
 
 func TestSnapshotAfterASwitch(t *testing.T) {

@@ -85,7 +85,11 @@ func (r round) step(ctx context.Context, s pairing.Step) error {
 		}
 		a := r.applier(c)
 		a.Final = true
-		if _, err := a.Apply(ctx); err != nil {
+		catalog, err := a.Apply(ctx)
+		if err == nil && catalog != nil {
+			err = r.finalize(ctx, catalog.Level) // this etcd may never have followed the other region
+		}
+		if err != nil {
 			return err
 		}
 		return r.activateMembers(ctx)

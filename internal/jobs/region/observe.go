@@ -14,7 +14,6 @@ import (
 	"github.com/redoubtdb/redoubt/internal/region/mirror"
 	"github.com/redoubtdb/redoubt/internal/region/pairing"
 	"github.com/redoubtdb/redoubt/internal/region/pairing/pairstore"
-	"github.com/redoubtdb/redoubt/internal/storage/level"
 )
 
 var modes = map[etcdfence.Phase]pairing.Mode{
@@ -131,13 +130,8 @@ func obstacle(ctx context.Context, c *clusterlog.Cluster, shards []pairing.Shard
 		return reason, err
 	}
 	for _, s := range shards {
-		switch at, err := c.Shard(s.Shard).Fence.Level(ctx); {
-		case err != nil:
-			return "", err
-		case !slices.Contains([]pairing.Mode{pairing.ModeWriting, pairing.ModeEnding, pairing.ModeEnded}, s.Mode):
+		if !slices.Contains([]pairing.Mode{pairing.ModeWriting, pairing.ModeEnding, pairing.ModeEnded}, s.Mode) {
 			return fmt.Sprintf("shard %d is %v in the primary region", s.Shard, s.Mode), nil
-		case at < level.Regions:
-			return fmt.Sprintf("shard %d is at format level %d, and a switchover needs level %d; upgrade its nodes", s.Shard, at, level.Regions), nil
 		}
 	}
 	return "", nil

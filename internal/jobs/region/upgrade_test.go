@@ -1,17 +1,22 @@
 package region
 
 import (
+	"context"
+	"errors"
 	"fmt"
+	"os/exec"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
-	"github.com/redoubtdb/redoubt/internal/jobs/admin"
+	"github.com/redoubtdb/redoubt/internal/history/ownership"
 	"github.com/redoubtdb/redoubt/internal/region/pairing/pairstore"
 	"github.com/redoubtdb/redoubt/internal/storage/level"
 	"github.com/redoubtdb/redoubt/internal/test/bubble"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
+	"github.com/redoubtdb/redoubt/node"
+	"github.com/redoubtdb/redoubt/s3segments"
 )
 
 // inSites runs a test on two empty regions.
@@ -26,15 +31,6 @@ func inSites(t *testing.T, test func(a, b *site)) {
 	})
 }
 
-// startHeld starts a shard like one that was recovered before it had sealed an entry, so it is not new.
-func (s *site) startHeld(shard int) {
-	s.t.Helper()
-	s.must(s.cfg.Cluster.Shard(shard).Fence.Initialize(s.ctx, etcdfence.Sealed{EpochBase: 100}))
-	s.startNode(shard)
-	s.awaitWaiting(shard, "or until")
-	s.awaitLevel(shard, level.Automatic)
-}
-
 func (s *site) awaitLevel(shard, want int) {
 	s.t.Helper()
 	s.eventually(fmt.Sprint("level ", want), func() error {
@@ -45,40 +41,16 @@ func (s *site) awaitLevel(shard, want int) {
 	})
 }
 
-func (s *site) awaitUpgrade(shard int, what string, holds func(etcdfence.NodeUpgrade) bool) {
-	s.t.Helper()
-	s.eventually(what, func() error {
-		nodes, err := s.cfg.Cluster.Fence.Nodes(s.ctx)
-		for _, n := range nodes {
-			if n.Shard == shard && holds(n.Upgrade) {
-				return nil
-			}
-		}
-		return fmt.Errorf("got %+v, %v", nodes, err)
-	})
-}
-
-func (s *site) awaitWaiting(shard int, text string) {
-	s.t.Helper()
-	s.awaitUpgrade(shard, text, func(u etcdfence.NodeUpgrade) bool { return u.Finalized == 0 && strings.Contains(u.Waiting, text) })
-}
-
-func (s *site) awaitFinalized() {
-	s.t.Helper()
-	s.awaitUpgrade(0, "the finalization", func(u etcdfence.NodeUpgrade) bool { return u.Finalized == level.Newest })
-}
-
-func (s *site) finalizeAfter(delay time.Duration) {
-	s.t.Helper()
-	_, err := admin.FinalizeUpgrade(s.ctx, s.admin.Etcd, clusterName, s.cfg.Cluster.Fence, delay)
-	s.must(err)
-}
-
 func (s *site) startStandby() {
+	s.t.Helper()
+	s.createStandby()
+	s.startNode(0)
+}
+
+func (s *site) createStandby() {
 	s.t.Helper()
 	s.other.startDaemon()
 	s.do(s.CreateStandby)
-	s.startNode(0)
 	s.startDaemon()
 	// A finalization before this counts as one before the pairing.
 	s.eventually("the primary region knows of the pair", func() error {
@@ -97,95 +69,173 @@ func (s *site) recoverFromLoss() {
 	s.startNode(0)
 }
 
-func TestLevelWaitsForBothRegions(t *testing.T) {
-	inSites(t, func(a, b *site) {
-		a.startHeld(0)
-		a.set("first")
-		b.startStandby()
-		b.awaitWaiting(0, "or until")
-
-		a.finalizeAfter(0)
-		time.Sleep(3 * levelPoll) // of virtual time
-		a.awaitWaiting(0, "in the other")
-		a.awaitLevel(0, level.Automatic)
-		b.awaitWaiting(0, "or until")
-
-		b.finalizeAfter(time.Second)
-		a.awaitLevel(0, level.Newest)
-		b.awaitFinalized()
-		a.leads("finalized")
-	})
+// The hold of a running cluster shows only in a build that has a level to wait for.
+func TestHoldOfTheNextLevel(t *testing.T) {
+	testenv.Exhaustive(t)
+	const tests = "^Test(LevelWaitsForBothRegions|AgreementSurvives|RecoveredRegionWithoutItsMirror|StandbyOfANewCluster|RecoveryKeepsTheHold|NewShardIsHeld)"
+	out, err := exec.CommandContext(t.Context(), "go", "test", "-vet=off", "-tags", "nextlevel", "-run", tests, ".").CombinedOutput()
+	if err != nil || strings.Contains(string(out), "no tests to run") {
+		t.Errorf("%v\n%s", err, out)
+	}
 }
 
-func TestAgreementSurvivesARecoveryAndEndsWithThePair(t *testing.T) {
-	inSites(t, func(a, b *site) {
-		a.startHeld(0)
-		a.set("first")
-		b.startStandby()
-		a.finalizeAfter(0)
-		time.Sleep(2 * levelPoll) // of virtual time
-		a.recoverFromLoss()
-		a.startDaemon()
-		a.awaitWaiting(0, "in the other")
-		a.do(a.Detach)
-		a.awaitFinalized()
-	})
+// createHeld creates a shard without nodes, as the previous release leaves it before its upgrade is finalized.
+func (s *site) createHeld(shard int) {
+	s.t.Helper()
+	fence := s.cfg.Cluster.Shard(shard).Fence
+	s.must(fence.BeginLevel(s.ctx, level.Automatic))
+	s.must(fence.Initialize(s.ctx, etcdfence.Sealed{EpochBase: 100}))
+	_, err := ownership.Shard{Etcd: fence, Objects: s3segments.NewShard(s.cfg.Cluster.Store, shard), By: "test"}.Claim(s.ctx)
+	s.must(err)
 }
 
-func TestRecoveredRegionWithoutItsMirrorWaitsForTheOther(t *testing.T) {
-	inSites(t, func(a, b *site) {
-		a.startHeld(0)
-		a.set("first")
-		b.startStandby()
-		a.recoverFromLoss()
-		a.awaitWaiting(0, "or until")
-		a.finalizeAfter(0)
-		a.awaitWaiting(0, "in the other")
-		a.awaitLevel(0, level.Automatic)
-	})
+// register stands for a node of another release.
+func (s *site) register(n etcdfence.NodeInfo) (leave func()) {
+	s.t.Helper()
+	n.ID = "other"
+	r, err := s.cfg.Cluster.Shard(n.Shard).Fence.Register(s.ctx, n)
+	s.must(err)
+	return func() { s.must(r.Close()) }
 }
 
-func TestStandbyOfANewClusterIsFinalized(t *testing.T) {
-	inSites(t, func(a, b *site) {
-		a.standalone, b.standalone = true, true // which logs nothing at the new level
+// refusesNode requires that a node exits at its start, and leaves the shard as it was.
+func (s *site) refusesNode(shard int, why string) {
+	s.t.Helper()
+	fence := s.cfg.Cluster.Shard(shard).Fence
+	was, err := fence.Level(s.ctx)
+	s.must(err)
+	p := s.world.Process("refused", clusterName)
+	n, err := node.New(node.Config{
+		Cluster: clusterName, NodeID: "refused", Shard: shard, Listen: "127.0.0.1:7100", Network: p.Network, Etcd: p.Etcd, Store: p.Store, Logger: s.log,
+	})
+	s.must(err)
+	ctx, cancel := context.WithTimeout(s.ctx, time.Minute)
+	defer cancel()
+	if err := errors.Join(n.Run(ctx), n.Close()); !strings.Contains(fmt.Sprint(err), why) {
+		s.t.Fatalf("the node has exited with %v, want %q", err, why)
+	}
+	st, err := fence.State(s.ctx)
+	s.must(err)
+	if at, err := fence.Level(s.ctx); at != was || st.Tail > 0 {
+		s.t.Fatalf("the shard is at level %d and entry %d: %v", at, st.Tail, err)
+	}
+}
+
+func (s *site) changeHold(change func(level.Hold) level.Hold) level.Hold {
+	s.t.Helper()
+	h, err := s.cfg.Cluster.Fence.UpdateHold(s.ctx, change)
+	s.must(err)
+	return h
+}
+
+func (s *site) hold() level.Hold { return s.changeHold(func(h level.Hold) level.Hold { return h }) }
+
+func TestNodeJoinsNoRunningClusterBelowItsLevel(t *testing.T) {
+	inSites(t, func(a, _ *site) {
+		a.standalone = true
+		a.createHeld(0)
+		leave := a.register(etcdfence.NodeInfo{Role: "primary", Reads: level.Oldest})
+		defer leave()
+		const step = "880de4ed, run `redoubt upgrade finalize --cluster " + clusterName + "`, in both regions"
+		a.refusesNode(0, step)
+		a.refusesNode(1, step) // a new shard would finalize the whole cluster
+		if h := a.hold(); h != (level.Hold{}) {
+			a.t.Fatalf("the hold is %+v", h)
+		}
+
+		a.changeHold(func(h level.Hold) level.Hold { return h.Finalize(level.Oldest) })
 		a.startNode(0)
-		a.awaitLevel(0, level.Newest)
-		b.startStandby()
-		b.awaitFinalized()
+		a.awaitLevel(0, level.Oldest)
 	})
 }
 
-func TestRecoveryKeepsTheHold(t *testing.T) {
-	for _, finalized := range []bool{false, true} {
-		t.Run(fmt.Sprint("finalized=", finalized), func(t *testing.T) {
+func TestStoppedShardRisesOnceOlderNodesHaveLeft(t *testing.T) {
+	for _, hold := range []level.Hold{{}, {Finalized: level.Oldest}} {
+		t.Run(fmt.Sprint("finalized=", hold.Finalized), func(t *testing.T) {
 			inSites(t, func(a, _ *site) {
-				a.stopDaemon = func() {}
-				if a.startHeld(0); finalized {
-					a.finalizeAfter(0)
-					a.awaitLevel(0, level.Newest)
+				a.standalone = true
+				a.createHeld(0)
+				a.changeHold(func(level.Hold) level.Hold { return hold })
+				leave := a.register(etcdfence.NodeInfo{Role: "loading", Reads: level.Automatic})
+				a.refusesNode(0, "node other reads only up to level 11")
+				if h := a.hold(); h != hold {
+					a.t.Fatalf("the hold is %+v", h)
 				}
+
+				a.startNode(0)
+				time.Sleep(etcdfence.DefaultNodeTTL) // of virtual time, as after a crash
+				leave()
 				a.set("first")
-				if a.recoverFromLoss(); finalized {
-					a.awaitFinalized()
-					a.awaitLevel(0, level.Newest)
-				} else {
-					a.awaitWaiting(0, "or until")
-					a.awaitLevel(0, level.Automatic)
-				}
+				a.awaitLevel(0, level.Oldest)
 			})
 		})
 	}
 }
 
-func TestNewShardIsHeldOnlyInAnOldCluster(t *testing.T) {
-	inSites(t, func(a, b *site) {
-		a.standalone, b.standalone = true, true
-		a.startNode(3)
-		a.awaitLevel(3, level.Newest)
+// heldPair pairs two regions that have no nodes, and have not finalized level.Oldest.
+func heldPair(a, b *site) {
+	a.standalone, b.standalone = true, true
+	a.createHeld(0)
+	b.createStandby()
+}
 
-		b.startHeld(3)
-		b.startNode(0)
-		b.awaitWaiting(0, "or until")
+func TestStoppedPairRisesOnceBothRegionsAgree(t *testing.T) {
+	inSites(t, func(a, b *site) {
+		heldPair(a, b)
+		a.refusesNode(0, "the other region has not agreed")
 		b.awaitLevel(0, level.Automatic)
+
+		b.startNode(0)
+		a.startNode(0)
+		a.leads("first")
+		a.awaitLevel(0, level.Oldest)
+		b.awaitLevel(0, level.Oldest)
+	})
+}
+
+func TestStandbyDoesNotRiseAlone(t *testing.T) {
+	inSites(t, func(a, b *site) {
+		heldPair(a, b)
+		b.refusesNode(0, "redoubt standby detach")
+		b.do(b.Detach)
+		b.startNode(0)
+		b.awaitLevel(0, level.Oldest)
+	})
+}
+
+// A recovery loses the hold, and must not need the other region to find the level again.
+func TestIdleClusterRecoversWithoutTheOtherRegion(t *testing.T) {
+	inSites(t, func(a, b *site) {
+		a.standalone, b.standalone = true, true // so nothing but the epoch's first entry is logged
+		a.startNode(0)
+		a.awaitLevel(0, level.Oldest)
+		b.startStandby()
+		b.stop()
+		a.recoverFromLoss()
+		a.set("first")
+	})
+}
+
+// The previous release promotes a new etcd without a hold.
+func TestLogProvesItsLevel(t *testing.T) {
+	inPair(t, func(_ *testing.T, a, b *site) {
+		a.stop()
+		b.loseEtcd()
+		b.do(b.Promote)
+		b.changeHold(func(level.Hold) level.Hold { return level.Hold{} })
+		b.startNode(0)
+		b.set("promoted")
+	})
+}
+
+// An idle log of the previous release does not show its level, so only the catalog does.
+func TestPromotionFinalizesTheCatalogsLevel(t *testing.T) {
+	inPair(t, func(t *testing.T, a, b *site) {
+		a.stop()
+		b.loseEtcd()
+		b.do(b.Promote)
+		if h := b.hold(); h.Finalized != level.Newest {
+			t.Errorf("the hold is %+v", h)
+		}
 	})
 }

@@ -281,10 +281,6 @@ func TestRefusalsFromTheRunningCluster(t *testing.T) {
 		refused("an import is running")
 		c.startNode("both", 0, func(cfg *node.Config) { cfg.ClusterEnabled, cfg.ClusterListen = false, "127.0.0.1:8000" })
 		refused("node both of shard 0 has a port for standalone clients")
-		old, err := Open(c.cfg).cluster.Register(ctx, etcdfence.NodeInfo{ID: "old", Version: "1.0", Reads: 6, Role: "loading"})
-		c.must(err)
-		defer old.Close()
-		refused("node old runs version 1.0")
 		if t, err := Open(c.cfg).cluster.Topology(ctx); t != nil || err != nil {
 			c.t.Errorf("a refused job made the cluster sharded: %v, %v", t, err)
 		}
@@ -301,19 +297,6 @@ func TestResumeAppliesItsRateToMovesInProgress(t *testing.T) {
 		if _, err := co.Finish(ctx, nil); err != nil || time.Since(began) > 20*time.Second { // of virtual time
 			c.t.Fatalf("after %v: %v", time.Since(began), err)
 		}
-		c.check(ctx, 0, 1)
-	})
-}
-
-// A new shard is in the same state if its first primary crashes before it has raised the format level.
-func TestShardDoesNotWaitForAnOlderNodeThatHasLeft(t *testing.T) {
-	inCluster(t, func(ctx context.Context, c *testCluster) {
-		old, err := Open(c.cfg).cluster.Register(ctx, etcdfence.NodeInfo{ID: "old", Shard: 1, Reads: 6, Role: "loading"})
-		c.must(err)
-		c.startNode("n1", 1, nil)
-		c.must(old.Close())
-		_, err = Run(ctx, c.cfg, Goal{Shards: 2}, 0, nil)
-		c.must(err)
 		c.check(ctx, 0, 1)
 	})
 }

@@ -11,7 +11,6 @@ import (
 
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/base/backoff"
-	"github.com/redoubtdb/redoubt/internal/storage/level"
 	"github.com/redoubtdb/redoubt/internal/telemetry/insight"
 	"github.com/redoubtdb/redoubt/node/observer"
 )
@@ -63,9 +62,6 @@ func describe(o *observation) *Cluster {
 		s := Shard{Number: number, Slots: o.owned(number)}
 		for _, n := range nodesOf[number] {
 			s.MaxMemory = lowerLimit(s.MaxMemory, n.Cluster.MaxMemory)
-			if n.Reads < level.Slots {
-				obstacle = fmt.Errorf("node %s runs version %s, which cannot move slots; upgrade it", n.ID, n.Version)
-			}
 		}
 		if obstacle != nil {
 			s.Obstacle = obstacle.Error()

@@ -87,7 +87,7 @@ func (in *Installation) step(ctx context.Context, action string, next home.Secre
 func (r rotation) checkFinalized() error {
 	for _, c := range r.clusters {
 		switch status := rollout.StatusOf(c); {
-		case status.Upgrade.FinalizedLevel >= level.KeyFiles:
+		case status.Upgrade.FinalizedLevel >= level.Oldest:
 		case status.ObservedVersion == 0:
 			return roster.Refusef("cluster %s is still being created: wait for it, or delete it", c.Spec.Name)
 		default:

@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"maps"
 	"math/rand/v2"
 	"os"
 	"regexp"
@@ -17,7 +16,6 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/internal/history/verdict"
-	"github.com/redoubtdb/redoubt/internal/storage/level"
 	"github.com/redoubtdb/redoubt/internal/test/bubble"
 	"github.com/redoubtdb/redoubt/internal/test/faults/audit"
 	"github.com/redoubtdb/redoubt/node"
@@ -118,7 +116,6 @@ func withModel(t *testing.T, seed uint64, shards int, test func(*model)) {
 		m.client, m.oracle = newModelClient(t, m.Sharded), newModelClient(t, standalone)
 		defer m.client.shutDown()
 		defer m.oracle.shutDown()
-		m.awaitFormatLevel()
 
 		m.defineAll()
 		m.populate()
@@ -131,19 +128,6 @@ func withModel(t *testing.T, seed uint64, shards int, test func(*model)) {
 			m.ok(cmp.Or(err, audit.NoAlarm(record)))
 		}
 	})
-}
-
-// awaitFormatLevel waits until the new shards accept every command.
-func (m *model) awaitFormatLevel() {
-	for _, s := range append(slices.Collect(maps.Values(m.Shards)), m.oracle.cluster.Shards[0]) {
-		m.ok(await(m.ctx, "the format level is raised", func(ctx context.Context) error {
-			at, err := s.Fence.Level(ctx)
-			if err == nil && at < level.IndexOptions {
-				err = fmt.Errorf("it is %d", at)
-			}
-			return err
-		}))
-	}
 }
 
 func (m *model) note(format string, args ...any) { m.Sharded.log.Info(fmt.Sprintf(format, args...)) }

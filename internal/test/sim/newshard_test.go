@@ -7,12 +7,10 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/internal/jobs/reshard"
-	"github.com/redoubtdb/redoubt/internal/storage/level"
 	"github.com/redoubtdb/redoubt/internal/test/sim/fabric"
 	"github.com/redoubtdb/redoubt/internal/test/sim/memetcd"
 )
 
-// The next primary must not wait minutes for older nodes before it raises the format level.
 func TestNewShardJoinsAfterItsFirstPrimaryHasCrashed(t *testing.T) {
 	withMoves(t, ShardedOptions{Shards: 2, Nodes: 1}, func(c *moveTest) {
 		s := c.NewShard(2, nil)
@@ -29,9 +27,6 @@ func TestNewShardJoinsAfterItsFirstPrimaryHasCrashed(t *testing.T) {
 		heal()
 		s.StartAll()
 		c.ok(s.AwaitHealthy(c.ctx))
-		if at, err := s.Fence.Level(c.ctx); err != nil || at >= level.Slots {
-			c.t.Fatalf("the crash came too late: level %d, %v", at, err)
-		}
 		c.ok(bounded(c.ctx, func(ctx context.Context) error {
 			cfg := reshard.Config{Etcd: c.Admin.Etcd, Cluster: Cluster, Dialer: c.Admin.Network}
 			_, err := reshard.Run(ctx, cfg, reshard.Goal{Shards: 3}, 0, nil)

@@ -101,7 +101,7 @@ var features = []feature{
 	},
 	{
 		name: "upgrades",
-		sources: `internal/storage/level/ wal/ node/internal/forward/channel/ node/upgrade.go control/*/upgrade.go control/reconcile/ cmd/internal/cli/upgradecmd/
+		sources: `internal/storage/level/ wal/ node/internal/forward/channel/ node/upgrade.go node/startlevel.go control/*/upgrade.go control/reconcile/ cmd/internal/cli/upgradecmd/
 			internal/test/testenv/released.go`,
 		tests: `upgrade|level|previous|versions|WithTags|test/golden/`,
 	},

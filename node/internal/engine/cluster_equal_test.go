@@ -9,7 +9,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/redoubtdb/redoubt/internal/storage/level"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 	"github.com/redoubtdb/redoubt/node/command/commandtest"
 	"github.com/redoubtdb/redoubt/node/internal/cluster"
@@ -18,7 +17,6 @@ import (
 // clusterOracle connects to a primary with all slots, and to Redis 8.8 set up in the same way.
 func clusterOracle(t *testing.T) (ours, theirs *commandtest.Client) {
 	n := clusterPrimary(t)
-	n.e.HeardLevel(level.Newest)
 	redis := testenv.Redis8.Start(t, "--cluster-enabled", "yes", "--cluster-port", fmt.Sprint(testenv.FreePort(t)),
 		"--cluster-announce-ip", "10.0.0.1", "--cluster-announce-port", "7001", "--cluster-announce-bus-port", "7001", "--cluster-announce-hostname", "a.example")
 	ours, theirs = commandtest.Dial(t, n.ln.ClusterAddr()), commandtest.Dial(t, redis.Addr)

@@ -9,7 +9,6 @@ import (
 	"testing"
 
 	"github.com/redoubtdb/redoubt/internal/slot/migration"
-	"github.com/redoubtdb/redoubt/internal/storage/level"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 	"github.com/redoubtdb/redoubt/node/command/commandtest"
 )
@@ -90,7 +89,6 @@ func TestClusterScanStopsAtASlotThatLeaves(t *testing.T) {
 
 func TestScriptsKeepTheCursorsOfAStandalonePort(t *testing.T) {
 	n := clusterPrimary(t)
-	n.e.HeardLevel(level.ShortCursors)
 	const scan = `EVAL "local at, n = 0, 0 repeat local r = redis.call('SCAN', tostring(at)) at, n = tonumber(r[1]), n + #r[2] until at == 0 return n" 0`
 	commandtest.Talk(t, n.ln.Addr()).Expect(
 		[2]string{`EVAL "for i = 1, 500 do redis.call('SET', i, 1) end return 1" 0`, ":1"}, [2]string{scan, ":500"})

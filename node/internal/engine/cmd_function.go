@@ -5,7 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/redoubtdb/redoubt/internal/storage/level"
 	"github.com/redoubtdb/redoubt/node/command"
 	"github.com/redoubtdb/redoubt/node/internal/script/scripting"
 	"github.com/redoubtdb/redoubt/node/library"
@@ -33,16 +32,16 @@ func functionRows() []*command.Command {
 		{Name: "function", Summary: "Commands about libraries of Lua functions",
 			Arity: -2, Sub: []*command.Command{
 				{Name: "load", Summary: "Adds a library of functions",
-					Arity: -3, Flags: grow | command.Audited, Tips: everywhere, Level: command.AtLevel(level.Functions),
+					Arity: -3, Flags: grow | command.Audited, Tips: everywhere,
 					Reply: command.ReplyShort, Effects: command.EffectsArguments, AuditSecret: code, Handler: changing(functionLoad)},
 				{Name: "delete", Summary: "Removes a library",
-					Arity: 3, Flags: change | command.Audited, Tips: everywhere, Level: command.AtLevel(level.Functions),
+					Arity: 3, Flags: change | command.Audited, Tips: everywhere,
 					Reply: command.ReplyShort, Effects: command.EffectsArguments, Handler: changing(functionDelete)},
 				{Name: "flush", Summary: "Removes all libraries",
-					Arity: -2, Flags: change | command.Audited, Tips: everywhere, Level: command.AtLevel(level.Functions),
+					Arity: -2, Flags: change | command.Audited, Tips: everywhere,
 					Reply: command.ReplyShort, Effects: command.EffectsArguments, Handler: changing(functionFlush)},
 				{Name: "restore", Summary: "Adds the libraries that FUNCTION DUMP has returned",
-					Arity: -3, Flags: grow | command.Audited | command.Expands, Tips: everywhere, Level: command.AtLevel(level.Functions),
+					Arity: -3, Flags: grow | command.Audited | command.Expands, Tips: everywhere,
 					Reply: command.ReplyShort, Effects: command.EffectsArguments, AuditSecret: code, Handler: changing(functionRestore)},
 				{Name: "dump", Summary: "Returns all libraries in a form for FUNCTION RESTORE",
 					Arity: 2, Flags: command.NoScript | command.ShowsData | command.NeedsShard, Handler: functionDump},
@@ -115,10 +114,6 @@ func changing(change func(x *command.Ctx) *libraryChange) func(*command.Ctx) {
 	return func(x *command.Ctx) {
 		if x.Mode == command.Replay {
 			command.ReplayLibraries(x)
-			return
-		}
-		if !x.Writes(level.Functions) {
-			x.NeedsLevel(level.Functions)
 			return
 		}
 		Of(x).readLibraries() // an error or a no-op has no entry of its own to wait for

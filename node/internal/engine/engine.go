@@ -381,9 +381,6 @@ func (e *Engine) Apply(entry *wal.Entry) error {
 // HeardLevel takes the shard's level, which only rises. Who hears of it late writes what
 // older nodes read, too.
 func (e *Engine) HeardLevel(at int) {
-	if was := e.Level(); was < level.KeyedLogins && at >= level.KeyedLogins {
-		e.LoginKey.requireDataKey(was >= level.Automatic && e.Role() != Loading)
-	}
 	for {
 		was := e.level.Load()
 		if int64(at) <= was || e.level.CompareAndSwap(was, int64(at)) {
@@ -392,8 +389,8 @@ func (e *Engine) HeardLevel(at int) {
 	}
 }
 
-// Level is the level that is written.
-func (e *Engine) Level() int { return level.Said(int(e.level.Load())) }
+// Level is the level that is written. The node raises the shard to level.Oldest before it serves.
+func (e *Engine) Level() int { return max(level.Oldest, int(e.level.Load())) }
 
 // WrittenAt is when the last unit was executed or applied; zero when none was since the data
 // was loaded. The lock is held.

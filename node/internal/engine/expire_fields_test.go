@@ -9,7 +9,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/redoubtdb/redoubt/internal/storage/level"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 	"github.com/redoubtdb/redoubt/node/internal/engine"
 	"github.com/redoubtdb/redoubt/node/keyspace"
@@ -40,7 +39,6 @@ func restoreDue(t *testing.T, c *engine.Session, key string, n int, others ...st
 func TestFieldsExpireInSmallUnits(t *testing.T) {
 	const fields = 30_000
 	e, log, c := primary()
-	e.HeardLevel(level.Imports)
 	restoreDue(t, c, "h", fields, "stays")
 	expect(t, c, "HLEN h", ":1", "HRANDFIELD h", "$5 stays", "SELECT 3", "+OK")
 	restoreDue(t, c, "all", 1000)
@@ -70,8 +68,7 @@ func TestFieldsExpireInSmallUnits(t *testing.T) {
 }
 
 func TestWatchSeesFieldsExpire(t *testing.T) {
-	e, _, c := primary()
-	e.HeardLevel(level.Imports)
+	_, _, c := primary()
 	restoreDue(t, c, "gone", 1)
 	restoreDue(t, c, "part", 1, "stays")
 	expect(t, c, "WATCH gone part", "+OK", "EXISTS gone", ":0", "MULTI", "+OK", "EXEC", "*0")

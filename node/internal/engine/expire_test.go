@@ -8,7 +8,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/redoubtdb/redoubt/internal/storage/level"
 	"github.com/redoubtdb/redoubt/internal/test/bubble"
 	"github.com/redoubtdb/redoubt/node/internal/engine"
 	"github.com/redoubtdb/redoubt/node/internal/memory/eviction"
@@ -61,7 +60,6 @@ func TestExpiredDataGoesBeforeOOMOrEviction(t *testing.T) {
 				bubble.Test(t, func(t *testing.T) {
 					e, log, c := primary()
 					replica := engine.New(engine.Config{})
-					e.HeardLevel(level.Newest)
 					evictBy(e, policy)
 					storeKeys(e, "live", 3000, time.Now().Add(time.Hour))
 					storeKeys(replica, "live", 3000, time.Now().Add(time.Hour))

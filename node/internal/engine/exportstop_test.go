@@ -6,7 +6,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/redoubtdb/redoubt/internal/storage/level"
 	"github.com/redoubtdb/redoubt/internal/test/bubble"
 	"github.com/redoubtdb/redoubt/node/internal/engine"
 	"github.com/redoubtdb/redoubt/node/internal/engine/enginetest"
@@ -22,8 +21,7 @@ func stopWrites(t *testing.T, c *engine.Session, id string) {
 func TestExportStopExpiresAtTheNextPrimaryUnlessCommitted(t *testing.T) {
 	for _, committed := range []bool{false, true} {
 		bubble.Test(t, func(t *testing.T) {
-			e, log, c := primary()
-			e.HeardLevel(level.Newest)
+			_, log, c := primary()
 			expect(t, c, "SET brief v PX 1000", "+OK")
 			if stopWrites(t, c, "a"); committed {
 				expect(t, c, "EXPORT COMMIT a host:1 history", "+OK")
@@ -33,7 +31,6 @@ func TestExportStopExpiresAtTheNextPrimaryUnlessCommitted(t *testing.T) {
 				t.Fatal(err)
 			}
 			nextLog := enginetest.Lead(next)
-			next.HeardLevel(level.Newest)
 			var expiry sync.WaitGroup
 			expiry.Go(func() { next.ExpireLoop(t.Context()) })
 			t.Cleanup(expiry.Wait)
@@ -59,21 +56,8 @@ func TestExportStopExpiresAtTheNextPrimaryUnlessCommitted(t *testing.T) {
 	}
 }
 
-func TestExportStopNeedsItsLevel(t *testing.T) {
-	e, log, c := primary()
-	e.HeardLevel(level.Exports - 1)
-	refusedWith(t, c, "redoubt upgrade finalize", "EXPORT STOP a 5000")
-	expect(t, c, "EXPORT STATUS", "$-1", "EXPORT RESUME", ":0", "SET k v", "+OK")
-	if got := strings.Join(log.Units(0), ", "); got != "SET k v" {
-		t.Errorf("the log has %q", got)
-	}
-	e.HeardLevel(level.Exports)
-	stopWrites(t, c, "a")
-}
-
 func TestWhatEndsAnExportStop(t *testing.T) {
 	e, _, c := primary()
-	e.HeardLevel(level.Newest)
 	expect(t, c, "SET k v", "+OK", "EXPORT STATUS", "$-1", "EXPORT RESUME", ":0")
 	refusedWith(t, c, "syntax", "EXPORT STOP a 0", "EXPORT STOP a 9223372036854775807", "EXPORT RESUME ID", "EXPORT RESUME NOW")
 

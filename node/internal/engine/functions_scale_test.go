@@ -4,14 +4,11 @@ import (
 	"fmt"
 	"runtime"
 	"testing"
-
-	"github.com/redoubtdb/redoubt/internal/storage/level"
 )
 
 // Loading a library takes little memory, and no more of it when there are many.
 func TestManyLibraries(t *testing.T) {
-	e, _, c := primary()
-	e.HeardLevel(level.Functions)
+	_, _, c := primary()
 	const libraries = 3000
 	var before, after runtime.MemStats
 	runtime.GC()

@@ -4,8 +4,6 @@ import (
 	"fmt"
 	"strings"
 	"testing"
-
-	"github.com/redoubtdb/redoubt/internal/storage/level"
 )
 
 // Earlier versions accepted more than Lua 5.1. A library that they have stored or dumped still loads,
@@ -30,7 +28,6 @@ func TestLibrariesOfEarlierVersionsLoad(t *testing.T) {
 	} {
 		code := "#!lua name=old\nredis.register_function('f', function() " + body + " end)"
 		e, _, c := primary()
-		e.HeardLevel(level.Functions)
 		if got := ask(t, c, "FUNCTION", "LOAD", code); !strings.HasPrefix(got, "-ERR Error compiling function") {
 			t.Errorf("FUNCTION LOAD of %.60q: %q", body, got)
 		}

@@ -6,7 +6,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/redoubtdb/redoubt/internal/storage/level"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 	"github.com/redoubtdb/redoubt/node/command/commandtest"
 	"github.com/redoubtdb/redoubt/node/internal/engine"
@@ -19,7 +18,6 @@ import (
 // withFunctions is a primary whose shard is at the level of functions.
 func withFunctions() (*engine.Engine, *enginetest.Log, *engine.Session) {
 	e, log, c := primary()
-	e.HeardLevel(level.Functions)
 	return e, log, c
 }
 
@@ -99,18 +97,6 @@ func TestLaterDumpOfLibrariesIsLoggedForAll(t *testing.T) {
 	}
 	if got, want := log.Units(0), "FUNCTION RESTORE "+dumpOf(testenv.RedisDebian); len(got) != 1 || got[0] != want {
 		t.Errorf("the log has %q, want %q", got, want)
-	}
-}
-
-// No node that is there may meet what it cannot read.
-func TestLibrariesNeedTheirLevel(t *testing.T) {
-	_, log, c := primary()
-	if got := ask(t, c, "FUNCTION", "LOAD", libraryOf("a", "f", "return 1")); !strings.HasPrefix(got, "-ERR 'function load' needs all nodes of the shard to read level 2") {
-		t.Errorf("%q", got)
-	}
-	expect(t, c, "FCALL f 0", "-ERR Function not found", "FUNCTION LIST", "*0")
-	if units := log.Units(0); len(units) > 0 {
-		t.Errorf("the log has %q", units)
 	}
 }
 
@@ -234,7 +220,6 @@ func TestLibraryThatFailsToLoad(t *testing.T) {
 		t.Errorf("INFO has %+v", v)
 	}
 	enginetest.Lead(e)
-	e.HeardLevel(level.Functions)
 	c := client(e)
 	expect(t, c, "SET k v", "+OK", "FCALL g 0", ":1",
 		"FUNCTION LIST LIBRARYNAME raises", "*1 *6 $12 library_name $6 raises $6 engine $3 LUA $9 functions *0")

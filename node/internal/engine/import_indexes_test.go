@@ -6,7 +6,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/redoubtdb/redoubt/internal/storage/level"
 	"github.com/redoubtdb/redoubt/node/internal/engine"
 	"github.com/redoubtdb/redoubt/node/internal/engine/enginetest"
 	"github.com/redoubtdb/redoubt/node/keyspace"
@@ -25,7 +24,6 @@ func applyCatalog(t *testing.T, c *engine.Session, catalog, want string) {
 
 func TestNextPrimaryKnowsWhichIndexesWereImported(t *testing.T) {
 	e, log, c := primary()
-	e.HeardLevel(level.Indexes)
 	expect(t, c, "FT.CREATE own SCHEMA n NUMERIC", "+OK", "FT.ALIASADD mine own", "+OK", "IMPORT BEGIN", "*0")
 	applyCatalog(t, c, storedCatalog, "+OK")
 	replica, loaded, file := engine.New(engine.Config{}), keyspace.New(keyspace.Config{}), new(bytes.Buffer)
@@ -36,7 +34,6 @@ func TestNextPrimaryKnowsWhichIndexesWereImported(t *testing.T) {
 	}
 	for _, next := range []*engine.Engine{replica, engine.New(engine.Config{Keyspace: loaded})} {
 		enginetest.Lead(next)
-		next.HeardLevel(level.Indexes)
 		c, indexes := client(next), next.Keyspace().Indexes()
 		expect(t, c, "IMPORT RESUME", "*2 $1 s $1 1", "FT._LIST", "*2 $3 own $6 theirs")
 		if !strings.Contains(do(t, c, "IMPORT STATUS INDEXES"), storedCatalog) || indexes.Resolve("alias") == nil || indexes.Get("own").Args[1] != "n" {
@@ -50,13 +47,7 @@ func TestNextPrimaryKnowsWhichIndexesWereImported(t *testing.T) {
 }
 
 func TestRefusedCatalogChangesNothing(t *testing.T) {
-	e, _, c := importer(t)
-	refusedWith(t, c, "level 7", "IMPORT STATUS INDEXES")
-	applyCatalog(t, c, storedCatalog, "level 7")
-	e.HeardLevel(level.Indexes)
-	expect(t, c, "IMPORT RESUME", "*0")
-	applyCatalog(t, c, ` 0 "i" 0 "" 0 5 "FILTER" "@t" "SCHEMA" "t" "TAG"`, "level 9")
-	expect(t, c, "IMPORT RESUME", "*0")
+	_, _, c := importer(t)
 	applyCatalog(t, c, storedCatalog[:40], "malformed")
 	expect(t, c, "ACL SETUSER careful on nopass ~* +@all -ft.create", "+OK", "AUTH careful x", "+OK", "IMPORT RESUME", "*0")
 	applyCatalog(t, c, storedCatalog, "NOPERM")

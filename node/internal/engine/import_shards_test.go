@@ -5,13 +5,11 @@ import (
 
 	"github.com/redoubtdb/redoubt/internal/slot"
 	"github.com/redoubtdb/redoubt/internal/slot/migration"
-	"github.com/redoubtdb/redoubt/internal/storage/level"
 	"github.com/redoubtdb/redoubt/node/internal/engine"
 )
 
 func TestImportTakesOnlyTheShardsOwnKeys(t *testing.T) {
 	e, log, c := primary()
-	e.HeardLevel(level.Slots)
 	refusedWith(t, c, "TRYAGAIN", "IMPORT BEGIN SLOTS 0-8191")
 	if err := e.Moves.AssignSlots(t.Context(), slot.SetOf(slot.Range{Last: 8191})); err != nil { // has b, not a
 		t.Fatal(err)

@@ -9,7 +9,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/redoubtdb/redoubt/internal/storage/level"
 	"github.com/redoubtdb/redoubt/node/internal/engine"
 	"github.com/redoubtdb/redoubt/node/internal/engine/enginetest"
 	"github.com/redoubtdb/redoubt/node/keyspace"
@@ -20,7 +19,6 @@ import (
 func importer(t *testing.T) (*engine.Engine, *enginetest.Log, *engine.Session) {
 	t.Helper()
 	e, log, c := primary()
-	e.HeardLevel(level.Imports)
 	expect(t, c, "IMPORT BEGIN", "*0")
 	return e, log, c
 }
@@ -46,8 +44,6 @@ func refusedWith(t *testing.T, s *engine.Session, text string, requests ...strin
 
 func TestImportBeginsOnlyWhereNothingIsLost(t *testing.T) {
 	e, _, c := primary()
-	refusedWith(t, c, "level 4", "IMPORT BEGIN")
-	e.HeardLevel(level.Imports)
 	expect(t, c, "SET mine 1", "+OK", "ACL SETUSER careful on nopass ~* +@all -flushall -del", "+OK", "IMPORT STATUS", "$-1")
 	refusedWith(t, c, "NOTEMPTY", "IMPORT BEGIN")
 	refusedWith(t, c, "NOIMPORT", "IMPORT RESUME", "IMPORT RESUME REPLACE", "IMPORT END", "IMPORT END FORCE")
@@ -81,7 +77,6 @@ func TestImportGoesOnAtTheNextPrimary(t *testing.T) {
 			t.Error("the data differs")
 		}
 		enginetest.Lead(next)
-		next.HeardLevel(level.Imports)
 		c := client(next)
 		refusedWith(t, c, "IMPORTING", "SET k v")
 		refusedWith(t, c, "FENCED", applying(8))
@@ -161,7 +156,6 @@ func (patient) Gone() bool      { return false }
 
 func TestWhoWaitedBeforeAnImportTakesNothing(t *testing.T) {
 	e, _, c := primary()
-	e.HeardLevel(level.Imports)
 	expect(t, e.NewSession(2, engine.Peer{}, patient{}), "BLPOP jobs 0", "")
 	expect(t, c, "IMPORT BEGIN", "*0", applying(1, "RPUSH jobs a"), "+OK", "LLEN jobs", ":1")
 	if n := e.Publish().Blocked; n != 0 {
@@ -172,7 +166,6 @@ func TestWhoWaitedBeforeAnImportTakesNothing(t *testing.T) {
 // Whether an import is under way shows in replies that name no import, and a failover may take it back.
 func TestImportStateIsCommittedBeforeItShows(t *testing.T) {
 	e, log, c := primary()
-	e.HeardLevel(level.Imports)
 	for _, step := range []struct {
 		change  string
 		replies map[string]string
@@ -194,7 +187,6 @@ func TestImportStateIsCommittedBeforeItShows(t *testing.T) {
 // An import blocks or reopens writes to every key, so it needs read and write access to all of them.
 func TestImportNeedsAllKeys(t *testing.T) {
 	e, _, admin := primary()
-	e.HeardLevel(level.Imports)
 	login := func(rules string) *engine.Session {
 		c := client(e)
 		expect(t, admin, "ACL SETUSER u reset on nopass "+rules, "+OK")

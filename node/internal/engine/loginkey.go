@@ -11,14 +11,12 @@ import (
 
 // LoginKey signs and verifies login proofs, resume tokens and sidecars' states. It is safe for concurrent use.
 //
-// Its seed comes from a secret that etcd stores in plaintext. From level.KeyedLogins, an encrypted shard combines the
-// seed with its newest data key.
+// Its seed comes from a secret that etcd stores in plaintext. An encrypted shard combines the seed with its
+// newest data key, and never accepts the seed alone.
 type LoginKey struct {
 	seed    atomic.Pointer[[]byte] // empty: the shard has no secret yet
 	secrets atomic.Pointer[func(since time.Time) [][]byte]
-	// seedUntil is when an encrypted shard stops accepting the seed alone. It is nil below level.KeyedLogins.
-	seedUntil atomic.Pointer[time.Time]
-	known     chan struct{}
+	known   chan struct{}
 }
 
 func newLoginKey() *LoginKey { return &LoginKey{known: make(chan struct{})} }
@@ -41,16 +39,6 @@ func (k *LoginKey) Bind(secrets func(since time.Time) [][]byte) { k.secrets.Stor
 // Known is closed by the first call of Derive.
 func (k *LoginKey) Known() <-chan struct{} { return k.known }
 
-// requireDataKey is called at level.KeyedLogins. On a node that serves during the finalization, earlier proofs remain
-// valid until they expire.
-func (k *LoginKey) requireDataKey(finalizedNow bool) {
-	var until time.Time
-	if finalizedNow {
-		until = time.Now().Add(proofLifetime)
-	}
-	k.seedUntil.CompareAndSwap(nil, &until)
-}
-
 // usable reports whether the shard has a secret.
 func (k *LoginKey) usable() bool {
 	seed := k.seed.Load()
@@ -68,11 +56,8 @@ func (k *LoginKey) keys() (keys [][]byte) {
 			keys = append(keys, macOf(secret, seed))
 		}
 	}
-	switch until := k.seedUntil.Load(); {
-	case until == nil: // another node may have heard of the level first
-		return slices.Insert(keys, 0, seed)
-	case len(keys) == 0, now.Before(*until):
-		return append(keys, seed)
+	if len(keys) == 0 { // the shard is not encrypted
+		return [][]byte{seed}
 	}
 	return keys
 }

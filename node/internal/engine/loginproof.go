@@ -1,7 +1,6 @@
 package engine
 
 import (
-	"crypto/hmac"
 	"crypto/sha256"
 	"encoding/hex"
 	"errors"
@@ -10,15 +9,11 @@ import (
 	"strings"
 	"time"
 
-	"github.com/redoubtdb/redoubt/internal/storage/level"
 	"github.com/redoubtdb/redoubt/node/acl"
 )
 
 // A relay carries a session's State from one primary to the next, and is not trusted to name the user.
 // So the node that the client has logged in to adds a proof.
-//
-// Nodes add it at every level, so a state remains valid if the level rises while it is in transit. The state of
-// an older node cannot be in transit then: the level rises level.Memory after the last such node has left.
 
 // proofLifetime covers a failover and the clock skew between two nodes.
 const proofLifetime = 2 * time.Minute
@@ -59,48 +54,38 @@ func (l carriedLogin) text(issued int64) []byte {
 	return text
 }
 
-// attest adds to the state what the nodes of a shard at a level need to accept the login.
-func (k *LoginKey) attest(l carriedLogin, at int, now time.Time) {
+// attest adds to the state what the shard's nodes need to accept the login.
+func (k *LoginKey) attest(l carriedLogin, now time.Time) {
 	if mac := k.sign(l.text(now.Unix())); mac != nil {
 		l.state.Proof = &LoginProof{Issued: now.Unix(), MAC: mac}
 	}
-	if at < level.LoginProofs && l.carrier != Sidecar { // the digest would allow offline guessing
-		l.state.Credentials = credentialsOf(l.user)
-	}
 }
 
-// verify returns why a shard at a level does not accept the login.
-func (k *LoginKey) verify(l carriedLogin, at int, now time.Time) error {
+// verify returns why the shard does not accept the login.
+func (k *LoginKey) verify(l carriedLogin, now time.Time) error {
 	switch st := l.state; {
 	case l.user == nil:
 		return errors.New("its user is not known here")
 	case !l.user.Enabled():
 		return errors.New("its user is disabled here")
-	case st.Version == 0 && at >= level.Scripts:
+	case st.Version == 0:
 		return errors.New("no node of this shard issues states of version 0")
 	case st.LoginUntil != 0 && now.Unix() >= st.LoginUntil:
 		return errors.New("its login with a token has expired")
-	case l.user.TokenRules() != "" && st.Proof == nil:
-		// The older forms below rest on a secret password. The rules for tokens are no secret.
-		return errors.New("it has no proof")
-	case l.user.TokenRules() != "":
-		return k.verifyProof(l, now)
-	case st.Version == 0, l.user.NoPass():
+	case l.user.TokenRules() != "": // it has no password, and always needs a proof
+	case l.user.NoPass():
 		return nil
 	case !l.user.HasPasswords():
 		return errors.New("its user has no password here")
-	case at < level.LoginProofs && hmac.Equal([]byte(st.Credentials), []byte(credentialsOf(l.user))):
-		return nil
-	case st.Proof != nil:
-		return k.verifyProof(l, now)
-	case at < level.LoginProofs:
-		return errors.New("its user has other passwords here")
 	}
-	return errors.New("it has no proof")
+	return k.verifyProof(l, now)
 }
 
 func (k *LoginKey) verifyProof(l carriedLogin, now time.Time) error {
 	proof := l.state.Proof
+	if proof == nil {
+		return errors.New("it has no proof")
+	}
 	if !k.signed(l.text(proof.Issued), proof.MAC) {
 		return errors.New("its user has other passwords here, or its proof was not issued for this connection")
 	}

@@ -7,7 +7,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/redoubtdb/redoubt/internal/storage/level"
 	"github.com/redoubtdb/redoubt/node/acl"
 	"github.com/redoubtdb/redoubt/node/internal/pubsub/broker"
 	"github.com/redoubtdb/redoubt/node/resp"
@@ -36,38 +35,18 @@ type transit struct {
 	now time.Time
 }
 
-func attested(t *testing.T, at int) *transit {
+func attested(t *testing.T) *transit {
 	x := &transit{key: newLoginKey(), now: time.Unix(1_800_000_000, 0), carriedLogin: carriedLogin{
 		state: &State{Version: stateVersion, ID: 7, User: "app", Subscriptions: &broker.Subscriptions{Names: [][][]byte{{[]byte("c")}, nil}}},
 		user:  userWith(t, "on >a >b"), peer: Peer{Addr: "127.0.0.1:1", Local: "127.0.0.1:2"}, carrier: "relay",
 	}}
 	x.key.Derive("secret", "shop", 0)
-	x.key.attest(x.carriedLogin, at, x.now)
+	x.key.attest(x.carriedLogin, x.now)
 	b, err := json.Marshal(x.state)
 	if x.state = new(State); err != nil || json.Unmarshal(b, x.state) != nil {
 		t.Fatalf("%s, %v", b, err)
 	}
 	return x
-}
-
-func TestCarriedLoginsByLevel(t *testing.T) {
-	for issuedAt := level.First; issuedAt <= level.Newest; issuedAt++ {
-		for at := level.First; at <= level.Newest; at++ {
-			x := attested(t, issuedAt)
-			expect := func(what string, want bool) {
-				if err := x.key.verify(x.carriedLogin, at, x.now); (err == nil) != want {
-					t.Errorf("%s, issued at level %d and verified at %d: %v", what, issuedAt, at, err)
-				}
-			}
-			expect("a proof", true)
-			x.state.Proof = nil // as an older node reads and writes it
-			expect("a digest", issuedAt < level.LoginProofs && at < level.LoginProofs)
-			x.state.Credentials = "wrong"
-			expect("a wrong digest", false)
-			x.state.Version = 0
-			expect("version 0", at < level.Scripts)
-		}
-	}
 }
 
 func TestLoginProofIsBound(t *testing.T) {
@@ -79,6 +58,8 @@ func TestLoginProofIsBound(t *testing.T) {
 			"no password needed":         func(x *transit) { x.user = userWith(t, "on nopass") },
 		},
 		false: {
+			"no proof":           func(x *transit) { x.state.Proof = nil },
+			"version 0":          func(x *transit) { x.state.Version = 0 },
 			"expired":            func(x *transit) { x.now = x.now.Add(proofLifetime + time.Second) },
 			"from the future":    func(x *transit) { x.now = x.now.Add(-proofLifetime - time.Second) },
 			"extended":           func(x *transit) { x.state.Proof.Issued++ },
@@ -98,9 +79,9 @@ func TestLoginProofIsBound(t *testing.T) {
 		},
 	} {
 		for name, change := range changes {
-			x := attested(t, level.LoginProofs-1) // its digest must not help
+			x := attested(t)
 			change(x)
-			if err := x.key.verify(x.carriedLogin, level.LoginProofs, x.now); (err == nil) != want {
+			if err := x.key.verify(x.carriedLogin, x.now); (err == nil) != want {
 				t.Errorf("%s: %v", name, err)
 			}
 		}
@@ -109,7 +90,7 @@ func TestLoginProofIsBound(t *testing.T) {
 
 // Another MAC would close every logged-in connection during an upgrade.
 func TestLoginProofIsStable(t *testing.T) {
-	if got := fmt.Sprintf("%x", attested(t, level.LoginProofs).state.Proof.MAC); got != "2d0eda6966245a7e2c21acab0342d0ce4ee5f3a186c0b598f464c78cdd7e8021" {
+	if got := fmt.Sprintf("%x", attested(t).state.Proof.MAC); got != "2d0eda6966245a7e2c21acab0342d0ce4ee5f3a186c0b598f464c78cdd7e8021" {
 		t.Error(got)
 	}
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 
 	"github.com/redoubtdb/redoubt/internal/slot/migration"
-	"github.com/redoubtdb/redoubt/internal/storage/level"
 	"github.com/redoubtdb/redoubt/node/internal/engine/moves"
 	"github.com/redoubtdb/redoubt/node/keyspace"
 	"github.com/redoubtdb/redoubt/wal"
@@ -27,7 +26,6 @@ func (e *Engine) BeginMoves(base int64, unlogged *migration.State) {
 	if recovered == nil {
 		return
 	}
-	e.HeardLevel(level.Slots)
 	_, _ = e.internalUnit(wal.ByMigration, func() error { // its only error is the term's end, which the node is told, too
 		e.Moves.SetOwnership(recovered)
 		return nil

@@ -8,7 +8,6 @@ import (
 
 	"github.com/redoubtdb/redoubt/internal/slot"
 	"github.com/redoubtdb/redoubt/internal/slot/migration"
-	"github.com/redoubtdb/redoubt/internal/storage/level"
 	"github.com/redoubtdb/redoubt/node/internal/engine"
 	"github.com/redoubtdb/redoubt/node/internal/engine/enginetest"
 	"github.com/redoubtdb/redoubt/node/internal/engine/moves"
@@ -19,7 +18,6 @@ import (
 // inMove puts the slot of the key "a" into a move on the primary of shard 0, and returns that move.
 func inMove(t *testing.T, e *engine.Engine, incoming bool, phase migration.Phase) *migration.Move {
 	t.Helper()
-	e.HeardLevel(level.Slots)
 	owned, ends := "0-16383", `"source":0,"target":1`
 	if incoming {
 		owned, ends = "0-15494", `"source":1,"target":0`
@@ -71,7 +69,6 @@ func TestWriteThatPassesTheFenceAbortsTheMove(t *testing.T) {
 func TestShardJoinsOnlyAfterItsImportOrRestore(t *testing.T) {
 	for begin, end := range map[string]string{"IMPORT BEGIN": "IMPORT END", "LIVERESTORE BEGIN r 1 plan": "LIVERESTORE CANCEL r"} {
 		e, _, c := primary()
-		e.HeardLevel(level.Slots)
 		do(t, c, begin)
 		if err := e.Moves.AssignSlots(t.Context(), slot.Set{}); err == nil {
 			t.Errorf("the shard has joined after %s", begin)

@@ -1,21 +1,18 @@
 package engine
 
 import (
-	"github.com/redoubtdb/redoubt/internal/storage/level"
 	"github.com/redoubtdb/redoubt/node/internal/auth/users"
 	"github.com/redoubtdb/redoubt/wal"
 )
 
-// madeBy notes for the log what has made the unit under way, once all nodes read that.
+// madeBy notes for the log what has made the unit under way.
 func (e *Engine) madeBy(cause wal.Cause) {
-	if e.ctx.Level >= level.Encryption {
-		e.unit.Origin = wal.Origin{Cause: cause}
-	}
+	e.unit.Origin = wal.Origin{Cause: cause}
 }
 
 // madeByClient is madeBy of a client's command, which it sent as the user of an account.
 func (e *Engine) madeByClient(s *Session, as *users.Account) {
-	if e.unit.Empty() || e.ctx.Level < level.Encryption {
+	if e.unit.Empty() {
 		return
 	}
 	e.unit.Origin = wal.Origin{Cause: wal.ByClient, Client: s.name, Address: s.peer.Addr}

@@ -7,7 +7,6 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/redoubtdb/redoubt/internal/storage/level"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 	"github.com/redoubtdb/redoubt/node/internal/engine"
 	"github.com/redoubtdb/redoubt/wal"
@@ -40,9 +39,6 @@ func TestTheLogSaysWhoMadeEachUnit(t *testing.T) {
 			return nil
 		})
 	}
-	run("SET before 1")
-	logged("{unknown   } before expired=false") // older nodes could not read more
-	e.HeardLevel(level.Encryption)
 	run("CLIENT SETNAME worker", "ACL SETUSER ada on >pw ~* +@all", "MULTI", "SET a 1", "AUTH ada pw", "EXEC", "SET met 1 PX 1", "SET left 1 PX 1")
 	logged("{client default worker 10.0.0.1:5000} a expired=false")
 	logged("{client ada worker 10.0.0.1:5000} met expired=true", "GET met")
@@ -51,7 +47,6 @@ func TestTheLogSaysWhoMadeEachUnit(t *testing.T) {
 	expiry.Go(func() { e.ExpireLoop(t.Context()) })
 	t.Cleanup(expiry.Wait)
 	logged("{expiry   } left expired=true")
-	run("DEL before")
 	evictBy(e, "allkeys-random")
 	e.Limits.Memory.Store(1)
 	logged("{eviction   } a expired=false", "SET more 1")

@@ -8,7 +8,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/redoubtdb/redoubt/internal/storage/level"
 	"github.com/redoubtdb/redoubt/internal/test/bubble"
 	"github.com/redoubtdb/redoubt/node/internal/engine"
 	"github.com/redoubtdb/redoubt/node/internal/engine/enginetest"
@@ -20,7 +19,6 @@ import (
 func restorer(t *testing.T) (*engine.Engine, *enginetest.Log, *engine.Session) {
 	t.Helper()
 	e, log, c := primary()
-	e.HeardLevel(level.Restores)
 	expect(t, c, "LIVERESTORE BEGIN r 100 plan", "+OK")
 	return e, log, c
 }
@@ -29,7 +27,6 @@ func restorer(t *testing.T) (*engine.Engine, *enginetest.Log, *engine.Session) {
 func dumpOf(t *testing.T, commands ...string) string {
 	t.Helper()
 	e, _, c := primary()
-	e.HeardLevel(level.Restores)
 	for _, request := range commands {
 		do(t, c, request)
 	}
@@ -125,7 +122,6 @@ func TestRestoreContinuesAtTheNextPrimary(t *testing.T) {
 	}
 	for _, next := range []*engine.Engine{replica, engine.New(engine.Config{Keyspace: loaded})} {
 		next.Ready()
-		next.HeardLevel(level.Restores)
 		c := client(next)
 		refusedWith(t, c, "READONLY", "LIVERESTORE STATUS", "LIVERESTORE CANCEL r")
 		enginetest.Lead(next)
@@ -208,10 +204,7 @@ func TestRestoredKeysWakeClientsAndBreakTransactions(t *testing.T) {
 }
 
 func TestRestoreRefusals(t *testing.T) {
-	e, log, c := primary()
-	e.HeardLevel(level.Restores - 1)
-	refusedWith(t, c, "level 6", "LIVERESTORE STATUS", "LIVERESTORE BEGIN r 1 plan")
-	e.HeardLevel(level.Restores)
+	_, log, c := primary()
 	refusedWith(t, c, "ERR", "LIVERESTORE BEGIN r 0 plan", "LIVERESTORE BEGIN r* 1 plan", "LIVERESTORE WATCH 16 k", "LIVERESTORE WATCH 0")
 	expect(t, c, "LIVERESTORE BEGIN r 1 plan", "+OK")
 	watchSteps(t, c, "k")

@@ -2,7 +2,6 @@ package engine
 
 import (
 	"github.com/redoubtdb/redoubt/internal/base/broken"
-	"github.com/redoubtdb/redoubt/internal/storage/level"
 	"github.com/redoubtdb/redoubt/internal/storage/replyset"
 	"github.com/redoubtdb/redoubt/node/command"
 )
@@ -14,9 +13,6 @@ import (
 // referrer precedes a unit's command, and returns command.Ctx.Referrer.
 func (r *Resumable) referrer(cmd *command.Command) command.Referrer {
 	e := r.s.e
-	if e.ctx.Level < level.References {
-		return nil
-	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.s.blocked != nil { // its reply has a buffer of its own

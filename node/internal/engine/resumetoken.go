@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/redoubtdb/redoubt/internal/storage/level"
 	"github.com/redoubtdb/redoubt/node/acl"
 	"github.com/redoubtdb/redoubt/node/internal/forward/resume"
 	"github.com/redoubtdb/redoubt/node/internal/pubsub/tracking"
@@ -126,7 +125,7 @@ func (v sessionView) state() State {
 // obstacle returns why the connection is not resumable, or "".
 func (r *Resumable) obstacle() resume.Reason {
 	switch e := r.s.e; {
-	case e.Level() < level.Resumption || !e.LoginKey.usable():
+	case !e.LoginKey.usable():
 		return resume.OldFormat
 	case r.view.tied:
 		return resume.SessionState
@@ -159,7 +158,7 @@ func (r *Resumable) issue() Confirmation {
 		st.Progress.Watch = r.s.carriedWatch()
 	}
 	if r.view.user != nil {
-		e.LoginKey.attest(carriedLogin{state: &st, user: r.view.user, peer: r.s.peer, carrier: r.carrier}, e.Level(), e.Clock.At(r.issued))
+		e.LoginKey.attest(carriedLogin{state: &st, user: r.view.user, peer: r.s.peer, carrier: r.carrier}, e.Clock.At(r.issued))
 	}
 	session, _ := json.Marshal(st) // it consists of numbers and strings
 	r.journal.SetSession(session)

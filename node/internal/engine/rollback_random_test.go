@@ -8,7 +8,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/redoubtdb/redoubt/internal/storage/level"
 	"github.com/redoubtdb/redoubt/node/internal/engine"
 )
 
@@ -73,7 +72,6 @@ func TestAbortedUnitsLeaveNoTrace(t *testing.T) {
 	for seed := range uint64(4) {
 		r := rand.New(rand.NewPCG(seed, 0))
 		e, log, s := primary()
-		e.HeardLevel(level.Indexes)
 		replica := engine.New(engine.Config{})
 		replica.Ready()
 		ask(t, s, "FUNCTION", "LOAD", "#!lua name=runner\nredis.register_function('run', function(_, ARGV) "+body+" end)")

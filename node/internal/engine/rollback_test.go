@@ -6,7 +6,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/redoubtdb/redoubt/internal/storage/level"
 	"github.com/redoubtdb/redoubt/internal/storage/scriptset"
 	"github.com/redoubtdb/redoubt/node/internal/engine"
 )
@@ -63,7 +62,6 @@ func TestRollbackIsInvisibleToOthers(t *testing.T) {
 
 func TestRollbackRestoresTheConnection(t *testing.T) {
 	e, _, _ := primary()
-	e.HeardLevel(level.Scripts)
 	s := e.NewSession(2, engine.Peer{}, &listener{})
 	ask(t, s, "SCRIPT", "LOAD", "return(1)")
 	expect(t, s, "SET k v", "+OK", "WATCH k", "+OK")
@@ -166,7 +164,6 @@ func TestKillAfterWrite(t *testing.T) {
 	const loop = `redis.call("DEL", "k") while true do end`
 	for kill, request := range map[string][]string{"SCRIPT KILL": evalOf(loop), "FUNCTION KILL": {"FCALL", "f", "0"}} {
 		e, _, s := primary()
-		e.HeardLevel(level.Functions)
 		*e.ScriptBusyAfter() = 1
 		ask(t, s, "FUNCTION", "LOAD", libraryOf("a", "f", loop))
 		expect(t, s, "SET k v", "+OK")

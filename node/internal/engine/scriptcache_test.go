@@ -7,7 +7,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/redoubtdb/redoubt/internal/storage/level"
 	"github.com/redoubtdb/redoubt/internal/storage/scriptset"
 	"github.com/redoubtdb/redoubt/node/internal/engine"
 	"github.com/redoubtdb/redoubt/node/internal/engine/enginetest"
@@ -22,7 +21,6 @@ func shaOf(source string) string { return scriptset.Sum([]byte(source)) }
 // loggingScripts is a primary of a shard whose level has the script cache.
 func loggingScripts() (*engine.Engine, *enginetest.Log, *engine.Session) {
 	e, log, c := primary()
-	e.HeardLevel(level.Scripts)
 	return e, log, c
 }
 
@@ -102,9 +100,10 @@ func TestScriptFlushReachesReplicas(t *testing.T) {
 
 // SCRIPT SHOW finds a script in either part of the cache, and logs nothing.
 func TestScriptShow(t *testing.T) {
-	e, log, c := primary()
+	_, log, c := primary()
+	log.Refuse(errFull)
 	eval(t, c, "return 1")
-	e.HeardLevel(level.Scripts)
+	log.Refuse(nil)
 	expect(t, c, "SCRIPT SHOW "+shaOf("return 1"), "$8 return 1")
 	if got := log.Units(0); len(got) != 0 {
 		t.Errorf("the log has %q", got)
@@ -137,13 +136,12 @@ func TestScriptCacheRepliesWait(t *testing.T) {
 	}
 }
 
-// Scripts load and read while the log is full or older nodes exist, and are logged at their next use.
+// Scripts load and read while the log is full, and are logged at their next use.
 func TestScriptsThatCannotBeLogged(t *testing.T) {
-	e, log, c := primary()
+	_, log, c := primary()
 	sha := shaOf("return 1")
-	eval(t, c, "return 1")
-	e.HeardLevel(level.Scripts)
 	log.Refuse(errFull)
+	eval(t, c, "return 1")
 	expect(t, c, "EVALSHA "+sha+" 0", ":1")
 	if got := ask(t, c, "SCRIPT", "LOAD", "return 2"); !strings.Contains(got, shaOf("return 2")) || len(log.Units(0)) != 0 {
 		t.Errorf("%q, and the log has %q", got, log.Units(0))

@@ -30,18 +30,30 @@ func eval(t *testing.T, s *engine.Session, source string, args ...string) string
 	return strings.TrimSpace(strings.ReplaceAll(ask(t, s, append([]string{"EVAL", source, "0"}, args...)...), "\r\n", " "))
 }
 
+// loadScripts logs scripts, which their first use would do otherwise. It returns the seq of the next entry.
+func loadScripts(t *testing.T, log *enginetest.Log, s *engine.Session, sources ...string) (next uint64) {
+	t.Helper()
+	for _, source := range sources {
+		ask(t, s, "SCRIPT", "LOAD", source)
+	}
+	return log.Committed() + 1
+}
+
 // What a script changes is one unit of the log, also inside of a transaction.
 func TestScriptIsOneUnit(t *testing.T) {
 	_, log, c := primary()
-	if got := eval(t, c, `redis.call("SET", "a", 1) redis.call("SET", "b", 2) return redis.call("GET", "a")`); got != "$1 1" {
+	const alone = `redis.call("SET", "a", 1) redis.call("SET", "b", 2) return redis.call("GET", "a")`
+	const inMulti = `redis.call("SET", "d", 4) redis.call("SELECT", 5) redis.call("SET", "e", 5)`
+	from := loadScripts(t, log, c, alone, inMulti)
+	if got := eval(t, c, alone); got != "$1 1" {
 		t.Errorf("%q", got)
 	}
 	ask(t, c, "MULTI")
 	ask(t, c, "SET", "c", "3")
-	ask(t, c, "EVAL", `redis.call("SET", "d", 4) redis.call("SELECT", 5) redis.call("SET", "e", 5)`, "0")
+	ask(t, c, "EVAL", inMulti, "0")
 	ask(t, c, "SET", "f", "6")
 	ask(t, c, "EXEC")
-	if got := strings.Join(log.Units(0), " | "); got != "SET a 1; SET b 2 | SET c 3; SET d 4; SET e 5; SET f 6" {
+	if got := strings.Join(log.Units(from), " | "); got != "SET a 1; SET b 2 | SET c 3; SET d 4; SET e 5; SET f 6" {
 		t.Errorf("the log has %q", got)
 	}
 	expect(t, c, "EXISTS e", ":0", "SELECT 5", "+OK", "EXISTS e", ":1")
@@ -63,8 +75,10 @@ func TestScriptIsDoneWhole(t *testing.T) {
 		t.Errorf("%q without room for all of it, and the log has %q", got, log.Units(0))
 	}
 	log.Refuse(nil)
-	got := eval(t, c, `redis.call("INCR", "a") redis.call("FILL") redis.call("INCR", "b")`)
-	if units := log.Units(0); len(units) != 1 || units[0] != "INCR a; INCR b" {
+	const filling = `redis.call("INCR", "a") redis.call("FILL") redis.call("INCR", "b")`
+	from := loadScripts(t, log, c, filling)
+	got := eval(t, c, filling)
+	if units := log.Units(from); len(units) != 1 || units[0] != "INCR a; INCR b" {
 		t.Errorf("%q when the log is full after the first write, and the log has %q", got, units)
 	}
 }
@@ -88,6 +102,7 @@ func TestScriptsDoNotWait(t *testing.T) {
 // A script's reply waits for the commit of every key that it has read, declared or not.
 func TestScriptRepliesWait(t *testing.T) {
 	e, log, c := primary()
+	loadScripts(t, log, c, `return redis.call("GET", "other")`, `return redis.call("GET", "k")`)
 	log.Hold()
 	replies := make(chan string, 2)
 	go func() {
@@ -309,7 +324,9 @@ func TestSlowScript(t *testing.T) {
 	e, log, c := primary()
 	*e.ScriptBusyAfter() = 1
 	expect(t, c, "SCRIPT KILL", "-NOTBUSY No scripts in execution right now.")
-	done := begin(t, client(e), `while true do pcall(redis.call, "GET", "k") end`)
+	const endless = `while true do pcall(redis.call, "GET", "k") end`
+	from := loadScripts(t, log, c, endless)
+	done := begin(t, client(e), endless)
 	untilBusy(t, e, done)
 	expect(t, c, "SET k v", busy, "MULTI", "+OK", "SET k v", busy, "EXEC", "-EXECABORT Transaction discarded because of: "+busy[1:],
 		"HELLO 9", "-NOPROTO unsupported protocol version", "SELECT 1", busy, "SCRIPT KILL", "+OK")
@@ -317,7 +334,7 @@ func TestSlowScript(t *testing.T) {
 		t.Errorf("%q", got)
 	}
 	expect(t, c, "SET k v", "+OK", "GET k", "$1 v", "SCRIPT KILL", "-NOTBUSY No scripts in execution right now.")
-	if got := log.Units(0); len(got) != 1 {
+	if got := log.Units(from); len(got) != 1 {
 		t.Errorf("the log has %q", got)
 	}
 }
@@ -326,12 +343,14 @@ func TestSlowScript(t *testing.T) {
 func TestSlowScriptEnds(t *testing.T) {
 	e, log, c := timed()
 	*e.ScriptBusyAfter() = 1
-	done := begin(t, client(e), `
+	const slow = `
 		redis.call("SET", "a", 1)
 		local began = os.clock()
 		repeat until os.clock() - began > 0.05
 		redis.call("SET", "b", redis.call("GET", "a"))
-		return "done"`)
+		return "done"`
+	from := loadScripts(t, log, c, slow)
+	done := begin(t, client(e), slow)
 	untilBusy(t, e, done)
 	expect(t, c, "SET a 2", busy)
 	e.Lock() // as whoever changes the role or the data does
@@ -343,7 +362,7 @@ func TestSlowScriptEnds(t *testing.T) {
 		t.Errorf("%q", got)
 	}
 	expect(t, c, "MGET a b", "*2 $1 1 $1 1")
-	if got := strings.Join(log.Units(0), " | "); got != "SET a 1; SET b 1" {
+	if got := strings.Join(log.Units(from), " | "); got != "SET a 1; SET b 1" {
 		t.Errorf("the log has %q", got)
 	}
 }

@@ -16,7 +16,7 @@ import (
 func (e *Engine) initSearch() {
 	data := searchcmd.Data{Lock: e, Keyspace: e.Keyspace, Indexes: &e.indexes, Served: e.Router.Served, Now: e.Clock.Now}
 	e.builds = searchcmd.NewBuilds(searchcmd.BuildEnv{
-		Data: data, Logger: e.log, MaxMemory: &e.Limits.Memory, BaseMemory: withoutData, Level: e.Level,
+		Data: data, Logger: e.log, MaxMemory: &e.Limits.Memory, BaseMemory: withoutData,
 		Primary: func() bool { return e.term.logs() },
 		TryUnit: searchPrimary{e}.tryUnit,
 	})

@@ -1,9 +1,6 @@
 package engine
 
-import (
-	"github.com/redoubtdb/redoubt/internal/storage/level"
-	"github.com/redoubtdb/redoubt/node/command"
-)
+import "github.com/redoubtdb/redoubt/node/command"
 
 // Shard state (see package keyspace) is logged when the log has room. The commands that change it
 // are not writes, so they succeed on this node either way.
@@ -11,7 +8,7 @@ import (
 // mayLogState reports whether the unit under way may log size bytes of shard state.
 func (e *Engine) mayLogState(size int64) bool {
 	t := e.term
-	if t == nil || e.ctx.Level < level.Scripts {
+	if t == nil {
 		return false
 	}
 	return e.admission.granted() || e.mode() == command.Primary && !t.Full() && t.Admit(size) == nil

@@ -4,8 +4,6 @@ import (
 	"errors"
 	"testing"
 	"time"
-
-	"github.com/redoubtdb/redoubt/internal/storage/level"
 )
 
 func TestSealedState(t *testing.T) {
@@ -21,14 +19,5 @@ func TestSealedState(t *testing.T) {
 	}
 	if _, err := k.UnsealState([]byte(sealed), now.Add(proofLifetime+time.Second)); !errors.Is(err, ErrLoginRefused) {
 		t.Errorf("an old state: %v", err)
-	}
-}
-
-func TestSidecarGetsNoPasswordDigest(t *testing.T) {
-	x := attested(t, level.LoginProofs)
-	x.carrier = Sidecar
-	x.key.attest(x.carriedLogin, level.Scripts, x.now)
-	if err := x.key.verify(x.carriedLogin, level.Scripts, x.now); err != nil || x.state.Credentials != "" {
-		t.Errorf("%+v, %v", x.state, err)
 	}
 }

@@ -16,25 +16,24 @@ import (
 // session whose state it has not carried, and TestSessionStateIsClassified fails for a field that
 // is not accounted for.
 
-// stateVersion is that of State. Nodes that read level.Scripts know all of its fields but Redirects, Proof and Tracking.
+// stateVersion is that of State.
 const stateVersion = 1
 
 // State is what a client has set, for another node to continue with.
 type State struct {
-	Version     int       `json:"version,omitempty"` // 0: from a node that carries no scripts
-	ID          int64     `json:"id,omitempty"`
-	User        string    `json:"user,omitempty"`        // "": not logged in
-	Credentials string    `json:"credentials,omitempty"` // see credentialsOf; only below level.LoginProofs
-	DB          int       `json:"db,omitempty"`
-	Proto       int       `json:"proto"`
-	Name        string    `json:"name,omitempty"`
-	LibName     string    `json:"lib_name,omitempty"`
-	LibVer      string    `json:"lib_ver,omitempty"`
-	ReadOnly    bool      `json:"readonly,omitempty"`
-	Silent      bool      `json:"silent,omitempty"` // CLIENT REPLY OFF
-	NoEvict     bool      `json:"no_evict,omitempty"`
-	NoTouch     bool      `json:"no_touch,omitempty"`
-	Fresh       Freshness `json:"fresh,omitempty"`
+	Version  int       `json:"version,omitempty"` // see stateVersion
+	ID       int64     `json:"id,omitempty"`
+	User     string    `json:"user,omitempty"` // "": not logged in
+	DB       int       `json:"db,omitempty"`
+	Proto    int       `json:"proto"`
+	Name     string    `json:"name,omitempty"`
+	LibName  string    `json:"lib_name,omitempty"`
+	LibVer   string    `json:"lib_ver,omitempty"`
+	ReadOnly bool      `json:"readonly,omitempty"`
+	Silent   bool      `json:"silent,omitempty"` // CLIENT REPLY OFF
+	NoEvict  bool      `json:"no_evict,omitempty"`
+	NoTouch  bool      `json:"no_touch,omitempty"`
+	Fresh    Freshness `json:"fresh,omitempty"`
 	// Redirects is CLIENT CAPA redirect. Older nodes ignore it, which is harmless: a connection that moves is
 	// forwarded instead of redirected.
 	Redirects bool `json:"redirects,omitempty"`
@@ -105,7 +104,7 @@ func (s *Session) Leave(carrier string) (Departure, error) {
 	d.State.carryTracking(s.tracking)
 	e.Tracker.Stop(s.tracking) // nothing may follow the last reply
 	if d.State.User != "" {
-		e.LoginKey.attest(carriedLogin{state: &d.State, user: s.account.User(), peer: s.peer, carrier: carrier}, e.Level(), e.Clock.Now())
+		e.LoginKey.attest(carriedLogin{state: &d.State, user: s.account.User(), peer: s.peer, carrier: carrier}, e.Clock.Now())
 	}
 	return d, nil
 }
@@ -268,7 +267,7 @@ func (s *Session) continueAs(st State, carrier string) error {
 		return nil
 	}
 	l := carriedLogin{state: &st, user: s.e.Users.Get(st.User), peer: s.peer, carrier: carrier}
-	if err := s.e.LoginKey.verify(l, s.e.Level(), s.e.Clock.Now()); err != nil {
+	if err := s.e.LoginKey.verify(l, s.e.Clock.Now()); err != nil {
 		return fmt.Errorf("%w: %w", ErrLoginRefused, err)
 	}
 	s.actAs(s.e.Users.Account(st.User))

@@ -4,7 +4,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/redoubtdb/redoubt/internal/storage/level"
 	"github.com/redoubtdb/redoubt/node/internal/engine"
 )
 
@@ -12,7 +11,6 @@ var dataReads = []string{"GET k", "DBSIZE", "SCAN 0", "WATCH k", "EVAL return(1)
 
 func TestCommittedExportRefusesCurrentReads(t *testing.T) {
 	e, log, c := primary()
-	e.HeardLevel(level.Newest)
 	expect(t, c, "SET k v", "+OK")
 	cache, queued := &listener{}, client(e)
 	batch(t, e, e.NewSession(2, engine.Peer{}, cache), "HELLO 3", "CLIENT TRACKING ON", "GET k")

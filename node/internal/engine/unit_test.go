@@ -5,7 +5,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/redoubtdb/redoubt/internal/storage/level"
 	"github.com/redoubtdb/redoubt/node/command"
 	"github.com/redoubtdb/redoubt/node/internal/engine"
 	"github.com/redoubtdb/redoubt/node/internal/engine/enginetest"
@@ -52,10 +51,12 @@ func TestUnitOutgrowsTheLog(t *testing.T) {
 // Once the log has refused a unit's first write, it refuses the smaller ones that follow.
 func TestRefusedUnitWritesNothing(t *testing.T) {
 	_, log, c := primary()
+	const debit, credit = `return redis.call("SET", "debit", string.rep("x", 2e6))`, `return redis.call("INCR", "credit")`
+	from := loadScripts(t, log, c, debit, credit)
 	log.RefuseBeyond(1<<20, errFull)
-	queue(t, c, evalOf(`return redis.call("SET", "debit", string.rep("x", 2e6))`), evalOf(`return redis.call("INCR", "credit")`))
-	if got := do(t, c, "EXEC"); strings.Count(got, "LOGFULL") != 2 || len(log.Units(0)) != 0 {
-		t.Errorf("%.200q, and the log has %d units", got, len(log.Units(0)))
+	queue(t, c, evalOf(debit), evalOf(credit))
+	if got := do(t, c, "EXEC"); strings.Count(got, "LOGFULL") != 2 || len(log.Units(from)) != 0 {
+		t.Errorf("%.200q, and the log has %d units", got, len(log.Units(from)))
 	}
 	expect(t, c, "INCR credit", ":1")
 }
@@ -82,8 +83,7 @@ func TestMessageIsAnEffect(t *testing.T) {
 
 // A transaction is not too large because of how many functions it calls.
 func TestManySmallFunctionCalls(t *testing.T) {
-	e, _, c := primary()
-	e.HeardLevel(level.Functions)
+	_, _, c := primary()
 	ask(t, c, "FUNCTION", "LOAD", "#!lua name=l\nredis.register_function('f', function() return redis.call('INCR', 'n') end)")
 	commands := make([][]string, 7000)
 	for i := range commands {
@@ -177,33 +177,6 @@ func TestScriptBeyondItsMemoryCommitsNothing(t *testing.T) {
 					t.Errorf("%q; the term was aborted with %v; %d units", reply, log.Aborted(), len(log.Entries()))
 				}
 			})
-		}
-	}
-}
-
-// A command that older nodes cannot read discards its transaction.
-func TestTransactionBeyondTheLevelIsDiscarded(t *testing.T) {
-	e, _, c := primary()
-	e.HeardLevel(level.Imports)
-	ask(t, c, "HSETEX", "h", "EX", "100", "FIELDS", "1", "f", "v")
-	_, dump, _ := strings.Cut(strings.TrimSuffix(ask(t, c, "DUMP", "h"), "\r\n"), "\r\n")
-	for request, refused := range map[*[]string]bool{
-		{"HEXPIRE", "h", "10", "FIELDS", "1", "f"}:                              true,
-		{"HSETEX", "h", "FNX", "px", "10", "FIELDS", "1", "g", "v"}:             true,
-		{"HSETEX", "h", "FIELDS", "1", "ex", "v"}:                               false,
-		{"HGETEX", "h", "EX", "10", "FIELDS", "1", "f"}:                         true,
-		{"HGETEX", "h", "PERSIST", "FIELDS", "1", "f"}:                          false,
-		{"XADD", "s", "MAXLEN", "~", "1", "LIMIT", "5", "ACKED", "*", "f", "v"}: true,
-		{"XADD", "s", "MAXLEN", "1", "*", "acked", "v"}:                         false,
-		{"XTRIM", "s", "ACKED", "MINID", "5"}:                                   true,
-		{"RESTORE", "r", "0", dump}:                                             true,
-		{"FUNCTION", "LOAD", libraryOf("a", "f", "return 1")}:                   true,
-	} {
-		_, log, c := primary()
-		queue(t, c, []string{"HSET", "h", "f", "v"})
-		queued, ran := ask(t, c, *request...), ask(t, c, "EXEC")
-		if strings.Contains(queued, "needs all nodes") != refused || strings.Contains(ran, "-ERR") || (len(log.Units(0)) == 0) != refused {
-			t.Errorf("%q: %q, then %q", *request, queued, ran)
 		}
 	}
 }

@@ -6,9 +6,6 @@ import (
 	"strconv"
 	"strings"
 	"testing"
-
-	"github.com/redoubtdb/redoubt/node/internal/engine"
-	"github.com/redoubtdb/redoubt/node/internal/engine/enginetest"
 )
 
 func books(t *testing.T) *client {
@@ -128,12 +125,6 @@ func TestRefusals(t *testing.T) {
 		"FT.CREATE x SCHEMA a TEXT", "-Cannot create index on db != 0",
 		"FT.SEARCH books *", "-ERR search indexes exist only in database 0",
 	)
-	old := engine.New(engine.Config{})
-	log := enginetest.Lead(old)
-	connect(t, old).expect("FT.CREATE x SCHEMA a TEXT", "-ERR 'ft.create' needs all nodes of the shard to read level 7…", "FLUSHALL", "OK")
-	if units := log.Units(0); len(units) > 0 {
-		t.Errorf("below the level, the log has %q", units)
-	}
 }
 
 func TestInfoKeepsRedisPositions(t *testing.T) {

@@ -4,42 +4,10 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/redoubtdb/redoubt/internal/slot"
-	"github.com/redoubtdb/redoubt/internal/slot/migration"
-	"github.com/redoubtdb/redoubt/internal/storage/level"
-	"github.com/redoubtdb/redoubt/node/command"
-	"github.com/redoubtdb/redoubt/node/internal/search/fanout"
 	"github.com/redoubtdb/redoubt/node/internal/search/index"
 )
 
 const bfloatField = " VECTOR HNSW 6 TYPE BFLOAT16 DIM 2 DISTANCE_METRIC L2"
-
-func TestNewOptionsNeedTheirLevel(t *testing.T) {
-	for _, request := range []string{"FT.CREATE x FILTER @n SCHEMA n NUMERIC", "FT.CREATE x SCHEMA v" + bfloatField, "FT.ALTER i SCHEMA ADD v" + bfloatField} {
-		c, _ := newPrimary(t)
-		c.e.HeardLevel(level.IndexOptions - 1)
-		refusal := "-ERR '" + strings.ToLower(words(request)[0]) + "' needs all nodes of the shard to read level 9…"
-		c.expect("FT.CREATE i SCHEMA FILTER TAG BFLOAT16 TAG", "OK", request, refusal, "MULTI", "OK", request, refusal, "DISCARD", "OK")
-		c.e.HeardLevel(level.IndexOptions)
-		c.expect(request, "OK")
-	}
-}
-
-// A coordinator of an earlier version does not ask for the levels of the shards.
-func TestShardCopiesNoIndexAboveItsLevel(t *testing.T) {
-	owner, _ := newPrimary(t)
-	owner.e.HeardLevel(level.IndexOptions)
-	owner.expect("FT.CREATE i FILTER @n SCHEMA n NUMERIC", "OK")
-	c, _ := newPrimary(t)
-	c.e.Keyspace().SetOwnership(migration.Initial(1, slot.SetOf(slot.Range{First: 1, Last: 9})))
-	for copies, at := range []int{level.IndexOptions - 1, level.IndexOptions} {
-		c.e.HeardLevel(at)
-		err := c.e.SearchShard.CopyIndexes(t.Context(), &fanout.Header{All: command.AllIndexesEffect(owner.e.Keyspace().Indexes())})
-		if got := c.e.Keyspace().Indexes().Len(); got != copies || (err == nil) != (copies == 1) {
-			t.Errorf("level %d: %d indexes, %v", at, got, err)
-		}
-	}
-}
 
 func TestFilterSelectsDocuments(t *testing.T) {
 	for filter, want := range map[string]string{
@@ -62,7 +30,6 @@ func TestFilterSelectsDocuments(t *testing.T) {
 		} {
 			t.Run(on[:5]+filter, func(t *testing.T) {
 				c, _ := newPrimary(t)
-				c.e.HeardLevel(level.IndexOptions)
 				c.expect("FT.CREATE i ON "+strings.Replace(on, "%", filter, 1), "OK")
 				for _, write := range writes {
 					c.must(words(write)...)
@@ -80,7 +47,6 @@ func TestFilterSelectsDocuments(t *testing.T) {
 
 func TestFilterFollowsWrites(t *testing.T) {
 	c, _ := newPrimary(t)
-	c.e.HeardLevel(level.IndexOptions)
 	const all = "FT.SEARCH i * NOCONTENT"
 	c.expect(
 		"FT.CREATE i FILTER @n> SCHEMA t TAG", "-Syntax error at offset 3…",
@@ -121,7 +87,6 @@ func TestLargeDocumentIsFoundOrTheSearchFails(t *testing.T) {
 
 func TestBFloat16Vectors(t *testing.T) {
 	c, _ := newPrimary(t)
-	c.e.HeardLevel(level.IndexOptions)
 	const oneTwo, fourSix = "\x80\x3f\x00\x40", "\x80\x40\xc0\x40"
 	const knn = " «*=>[KNN 1 @v $q AS d]» PARAMS 2 q «" + oneTwo + "» RETURN 1 d DIALECT 2"
 	c.expect("FT.CREATE h SCHEMA v"+bfloatField, "OK", "FT.CREATE j ON JSON SCHEMA $ AS v"+bfloatField, "OK",
@@ -136,7 +101,6 @@ func TestBFloat16Vectors(t *testing.T) {
 
 func TestSummariesShowEachState(t *testing.T) {
 	c, _ := newPrimary(t)
-	c.e.HeardLevel(level.IndexFailures)
 	c.fill(3)
 	c.expect(createFilled, "OK")
 	want := func(node *client, state string, documents int) {

@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/internal/base/heapmove"
-	"github.com/redoubtdb/redoubt/internal/storage/level"
 	"github.com/redoubtdb/redoubt/node/command/commandtest"
 	"github.com/redoubtdb/redoubt/node/internal/engine"
 	"github.com/redoubtdb/redoubt/node/internal/engine/enginetest"
@@ -44,7 +43,6 @@ func connect(t *testing.T, e *engine.Engine) *client {
 
 func newPrimary(t *testing.T) (*client, *enginetest.Log) {
 	e := engine.New(engine.Config{})
-	e.HeardLevel(level.Indexes)
 	return connect(t, e), enginetest.Lead(e)
 }
 
@@ -70,7 +68,6 @@ func (c *client) restarted() *client {
 		c.t.Fatal(err)
 	}
 	e := engine.New(engine.Config{Keyspace: ks})
-	e.HeardLevel(level.Indexes)
 	enginetest.Lead(e)
 	return connect(c.t, e)
 }

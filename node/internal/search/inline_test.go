@@ -3,12 +3,10 @@ package search_test
 import (
 	"fmt"
 	"testing"
-
-	"github.com/redoubtdb/redoubt/internal/storage/level"
 )
 
 func TestDroppedIndexReleasesItsDocuments(t *testing.T) {
-	withLimit(t, level.IndexFailures, func(t *testing.T, c *limited) {
+	withLimit(t, func(t *testing.T, c *limited) {
 		usage := func(key string) int64 {
 			c.e.Lock()
 			defer c.e.Unlock()
@@ -30,7 +28,7 @@ func TestDroppedIndexReleasesItsDocuments(t *testing.T) {
 }
 
 func TestPendingIndexOfInlineKeysRefusesNoWrite(t *testing.T) {
-	withLimit(t, level.IndexFailures, func(t *testing.T, c *limited) {
+	withLimit(t, func(t *testing.T, c *limited) {
 		for i := range 300 {
 			c.must("HSET", fmt.Sprint("i:", i), "n", "1")
 		}

@@ -8,7 +8,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/redoubtdb/redoubt/internal/storage/level"
 	"github.com/redoubtdb/redoubt/internal/test/bubble"
 	"github.com/redoubtdb/redoubt/node/internal/engine/enginetest"
 	"github.com/redoubtdb/redoubt/node/internal/memory/eviction"
@@ -33,7 +32,7 @@ type limited struct {
 }
 
 // withLimit runs a test in virtual time. Such tests are not parallel, because all searches of a process share a semaphore.
-func withLimit(t *testing.T, at int, test func(*testing.T, *limited)) {
+func withLimit(t *testing.T, test func(*testing.T, *limited)) {
 	bubble.Test(t, func(t *testing.T) {
 		c := &limited{replica: newReplica(t)}
 		c.client, c.log = newPrimary(t)
@@ -42,7 +41,6 @@ func withLimit(t *testing.T, at int, test func(*testing.T, *limited)) {
 		}
 		c.limit = c.used() + 500<<10
 		for _, node := range []*client{c.client, c.replica} {
-			node.e.HeardLevel(at)
 			node.e.Limits.Memory.Store(c.limit)
 		}
 		test(t, c)
@@ -74,7 +72,6 @@ func (c *limited) follow() {
 // restart is restarted with a limit and with background work.
 func (c *limited) restart(limit int64) *client {
 	next := c.restarted()
-	next.e.HeardLevel(level.IndexFailures)
 	next.e.Limits.Memory.Store(limit)
 	next.runIndexes()
 	return next
@@ -89,7 +86,7 @@ func (c *client) wantStatus(index, indexing, status string) {
 
 func TestNewIndexFailsAtMaxMemoryOnAllNodes(t *testing.T) {
 	for _, policy := range []string{"noeviction", "allkeys-random"} {
-		withLimit(t, level.IndexFailures, func(t *testing.T, c *limited) {
+		withLimit(t, func(t *testing.T, c *limited) {
 			c.e.SetMaxMemoryPolicy(eviction.PolicyOf(policy))
 			c.replica.e.Limits.Memory.Store(0)
 			c.replica.runIndexes()
@@ -120,7 +117,7 @@ func TestNewIndexFailsAtMaxMemoryOnAllNodes(t *testing.T) {
 
 func TestPendingIndexYieldsItsMemory(t *testing.T) {
 	for _, lowerLimit := range []bool{false, true} {
-		withLimit(t, level.IndexFailures, func(t *testing.T, c *limited) {
+		withLimit(t, func(t *testing.T, c *limited) {
 			data := c.used()
 			if c.expect(createLarge, "OK"); lowerLimit {
 				c.e.Limits.Memory.Store(data + 10<<10)
@@ -135,7 +132,7 @@ func TestPendingIndexYieldsItsMemory(t *testing.T) {
 }
 
 func TestOnlyTheIndexThatDoesNotFitFails(t *testing.T) {
-	withLimit(t, level.IndexFailures, func(t *testing.T, c *limited) {
+	withLimit(t, func(t *testing.T, c *limited) {
 		c.expect(createSmall, "OK", createLarge, "OK")
 		c.log.Refuse(errors.New("ERR the log is full"))
 		c.runIndexes()
@@ -145,30 +142,27 @@ func TestOnlyTheIndexThatDoesNotFitFails(t *testing.T) {
 }
 
 func TestAcceptedIndexOutlastsAnyLimit(t *testing.T) {
-	for at, factor := range map[int]int64{level.Indexes: 1, level.IndexFailures: 10} {
-		withLimit(t, at, func(t *testing.T, c *limited) {
-			c.e.Limits.Memory.Store(factor * c.limit)
-			c.replica.runIndexes()
-			c.expect(createLarge, "OK")
-			if c.follow(); at == level.IndexFailures && c.replica.used() > c.limit {
-				t.Errorf("the replica uses %d bytes of %d for a pending index", c.replica.used(), c.limit)
-			}
-			c.e.HeardLevel(level.IndexFailures)
-			c.runIndexes()
-			c.expect(countLarge, allTexts)
-			c.e.Limits.Memory.Store(c.limit)
-			c.expect("SWAPDB 0 1", "OK", "SWAPDB 0 1", "OK")
-			c.follow()
-			for _, node := range []*client{c.client, c.replica, c.restart(c.limit)} {
-				node.expect(countLarge, allTexts)
-			}
-		})
-	}
+	withLimit(t, func(t *testing.T, c *limited) {
+		c.e.Limits.Memory.Store(10 * c.limit)
+		c.replica.runIndexes()
+		c.expect(createLarge, "OK")
+		if c.follow(); c.replica.used() > c.limit {
+			t.Errorf("the replica uses %d bytes of %d for a pending index", c.replica.used(), c.limit)
+		}
+		c.runIndexes()
+		c.expect(countLarge, allTexts)
+		c.e.Limits.Memory.Store(c.limit)
+		c.expect("SWAPDB 0 1", "OK", "SWAPDB 0 1", "OK")
+		c.follow()
+		for _, node := range []*client{c.client, c.replica, c.restart(c.limit)} {
+			node.expect(countLarge, allTexts)
+		}
+	})
 }
 
 func TestNextPrimaryDecidesAboutAPendingIndex(t *testing.T) {
 	for factor, want := range map[int64]string{1: notBuilt, 10: allTexts} {
-		withLimit(t, level.IndexFailures, func(t *testing.T, c *limited) {
+		withLimit(t, func(t *testing.T, c *limited) {
 			c.replica.runIndexes()
 			c.expect(createLarge, "OK")
 			c.follow()
@@ -183,7 +177,7 @@ func TestNextPrimaryDecidesAboutAPendingIndex(t *testing.T) {
 
 // After a restart, the memory that accepted indexes are about to take is not free.
 func TestPendingIndexLeavesRoomForRebuilds(t *testing.T) {
-	withLimit(t, level.IndexFailures, func(t *testing.T, c *limited) {
+	withLimit(t, func(t *testing.T, c *limited) {
 		c.e.Limits.Memory.Store(0)
 		c.expect(createLarge, "OK", countLarge, allTexts)
 		limit := c.used() + 20<<10
@@ -194,7 +188,7 @@ func TestPendingIndexLeavesRoomForRebuilds(t *testing.T) {
 }
 
 func TestAlterThatDoesNotFitIsUndone(t *testing.T) {
-	withLimit(t, level.IndexFailures, func(t *testing.T, c *limited) {
+	withLimit(t, func(t *testing.T, c *limited) {
 		c.expect("MULTI", "OK", createSmall, "QUEUED", countSmall, "QUEUED", "EXEC", "[OK [600]]")
 		attributes := c.info("small", "attributes")
 		c.expect("FT.ALIASADD alias small", "OK", "FT.ALTER small SCHEMA ADD text TEXT", "OK", "FT.ALTER small SCHEMA ADD more TAG", "OK")
@@ -217,7 +211,7 @@ func TestAlterThatDoesNotFitIsUndone(t *testing.T) {
 }
 
 func TestRollbackUndoesTheFailureOfAnIndex(t *testing.T) {
-	withLimit(t, level.IndexFailures, func(t *testing.T, c *limited) {
+	withLimit(t, func(t *testing.T, c *limited) {
 		c.expect(createSmall, "OK")
 		c.e.Lock()
 		c.abort("SETRANGE filler 600000 x", countSmall)

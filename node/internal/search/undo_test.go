@@ -3,8 +3,6 @@ package search_test
 import (
 	"fmt"
 	"testing"
-
-	"github.com/redoubtdb/redoubt/internal/storage/level"
 )
 
 // abort runs requests in a transaction that is then rolled back. The engine's lock is held.
@@ -81,7 +79,7 @@ func TestViewOutlastsRollback(t *testing.T) {
 
 // An index does not fail because of memory that an aborted unit took while it was being built.
 func TestRollbackResumesAPendingIndex(t *testing.T) {
-	withLimit(t, level.IndexFailures, func(t *testing.T, c *limited) {
+	withLimit(t, func(t *testing.T, c *limited) {
 		c.e.Limits.Memory.Store(c.limit + 10<<20)
 		c.expect(createLarge, "OK")
 		c.e.Lock()

@@ -4,8 +4,6 @@ import (
 	"strings"
 	"testing"
 	"time"
-
-	"github.com/redoubtdb/redoubt/internal/storage/level"
 )
 
 // The replies were derived from valkey-search's source.
@@ -55,9 +53,6 @@ func TestValkeysOptionsInRedissDialect(t *testing.T) {
 		"SCHEMA v VECTOR FLAT 6 TYPE FLOAT32 DIM 2 DISTANCE_METRIC L2 SORTABLE": {"*", "[1]"},
 	} {
 		c, _ := newPrimary(t)
-		c.e.HeardLevel(level.ValkeyIndexes - 1)
-		c.expect("FT.CREATE i "+definition, "-ERR 'ft.create' needs all nodes…")
-		c.e.HeardLevel(level.ValkeyIndexes)
 		c.expect("FT.CREATE i "+definition, "OK", "HSET k t «the jumping dogs, wi-fi c++ #go snake_case» n 1", "2")
 		for _, node := range []*client{c, c.restarted()} {
 			for i := 0; i < len(queries); i += 2 {
@@ -70,7 +65,6 @@ func TestValkeysOptionsInRedissDialect(t *testing.T) {
 func TestSkipInitialScanIsRefusedOverExistingKeys(t *testing.T) {
 	const create, refused = "FT.CREATE i PREFIX 1 d: SKIPINITIALSCAN SCHEMA t TAG", "-ERR SKIPINITIALSCAN cannot leave out existing keys…"
 	c, log := newPrimary(t)
-	c.e.HeardLevel(level.ValkeyIndexes)
 	c.expect("HSET d:old t x", "1", create, refused, "FT._LIST", "[]", "FT.DROPINDEX i DD", "-Unknown Index name", "EXISTS d:old", "1")
 
 	// Keys of another prefix or type are not in the way.
@@ -87,7 +81,6 @@ func TestSkipInitialScanIsRefusedOverExistingKeys(t *testing.T) {
 func TestFieldsMayBeNamedLikeValkeysOptions(t *testing.T) {
 	c, _ := newPrimary(t)
 	c.expect("HSET k NOSUFFIXTRIE x n 1", "2", "FT.CREATE i SCHEMA t TEXT NOSUFFIXTRIE TAG", "OK",
-		"FT.ALTER i SKIPINITIALSCAN SCHEMA ADD u TEXT NOSUFFIXTRIE", "-ERR 'ft.alter' needs all nodes…",
 		"FT.ALTER i SKIPINITIALSCAN SCHEMA ADD", "-ALTER must be followed by SCHEMA ADD",
 		"FT.ALTER i SKIPINITIALSCAN SCHEMA ADD n NUMERIC", "OK", "FT.SEARCH i «@NOSUFFIXTRIE:{x} @n:[1 1]» NOCONTENT", "[1 k]")
 }

@@ -10,7 +10,6 @@ import (
 	"testing"
 
 	"github.com/redoubtdb/redoubt/internal/base/heapmove"
-	"github.com/redoubtdb/redoubt/internal/storage/level"
 	"github.com/redoubtdb/redoubt/node/command"
 	"github.com/redoubtdb/redoubt/node/internal/search"
 	"github.com/redoubtdb/redoubt/node/internal/search/index"
@@ -41,7 +40,7 @@ func newShard(t *testing.T, definition []string) *shard {
 }
 
 func (s *shard) apply(args ...string) {
-	x := &command.Ctx{KS: s.ks, Now: 1, Level: level.Indexes, Out: &resp.Writer{}, Unit: &wal.Unit{}, Listener: s}
+	x := &command.Ctx{KS: s.ks, Now: 1, Out: &resp.Writer{}, Unit: &wal.Unit{}, Listener: s}
 	for _, a := range args {
 		x.Args = append(x.Args, []byte(a))
 	}

@@ -15,7 +15,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/redoubtdb/redoubt/internal/storage/level"
 	"github.com/redoubtdb/redoubt/internal/test/bubble"
 	"github.com/redoubtdb/redoubt/node/internal/engine"
 	"github.com/redoubtdb/redoubt/node/internal/flow"
@@ -170,7 +169,6 @@ func TestWorkersWaitAndLoseNoJob(t *testing.T) {
 	} {
 		t.Run(pop, func(t *testing.T) {
 			underBudget(t, func(t *testing.T, s *served) {
-				s.engine.HeardLevel(level.Newest)
 				producer, push := s.peer(), eachElement(workers, testJob, c.push)
 				if !c.blocked {
 					producer.do(push, "$-1")
@@ -355,7 +353,6 @@ func TestPipelineThatCanNeverFit(t *testing.T) {
 func TestLargeSearchesTakeTurns(t *testing.T) {
 	const documents, size, clients = 500, 2000, 40
 	underBudget(t, func(t *testing.T, s *served) {
-		s.engine.HeardLevel(level.Newest)
 		p := s.peer()
 		p.do("FT.CREATE i SCHEMA t TAG", "+OK")
 		p.do(eachElement(documents, size, "redis.call('HSET', i, 't', 'a', 'text', v)"), "$-1")

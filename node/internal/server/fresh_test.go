@@ -14,7 +14,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/redoubtdb/redoubt/internal/storage/level"
 	"github.com/redoubtdb/redoubt/internal/test/bubble"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 	"github.com/redoubtdb/redoubt/node/command/commandtest"
@@ -33,7 +32,6 @@ type lagging struct {
 
 func serveLagging(t *testing.T) *lagging {
 	l := &lagging{served: serveReplica(t), primary: serve(t)}
-	l.primary.engine.HeardLevel(level.Functions)
 	l.writer = talk(t, l.primary)
 	l.engine.Fresh.Timeout.Store(time.Minute.Milliseconds())
 	var wg sync.WaitGroup

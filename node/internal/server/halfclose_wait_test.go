@@ -10,7 +10,6 @@ import (
 	"testing/iotest"
 	"time"
 
-	"github.com/redoubtdb/redoubt/internal/storage/level"
 	"github.com/redoubtdb/redoubt/internal/test/bubble"
 	"github.com/redoubtdb/redoubt/node/command/commandtest"
 	"github.com/redoubtdb/redoubt/node/internal/cluster"
@@ -41,7 +40,6 @@ func (s *served) sendAndEnd(a Arrival, requests string, end error) (replies func
 const longSearch = "FT.SEARCH i * LIMIT 0 0 TIMEOUT 0"
 
 func createIndex(s *served) {
-	s.engine.HeardLevel(level.Newest)
 	talk(s.t, s).Expect(
 		[2]string{`EVAL "for i=1,20000 do redis.call('HSET',i,'n',i) end return 1" 0`, ":1"},
 		[2]string{"FT.CREATE i SCHEMA n NUMERIC", "+OK"})
@@ -110,7 +108,6 @@ func TestHalfCloseDuringAClusterHold(t *testing.T) {
 			defer s.Close()
 			replies := s.sendAndEnd(Arrival{Cluster: true}, c.requests, c.end) // held, as the node is loading
 			time.Sleep(c.hold)
-			e.HeardLevel(level.Newest)
 			enginetest.Lead(e)
 			e.Router.ViewChanged()
 			if got := replies(); got != c.want {

@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/internal/base/large"
-	"github.com/redoubtdb/redoubt/internal/storage/level"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 	"github.com/redoubtdb/redoubt/node/internal/iobuf"
 )
@@ -170,7 +169,6 @@ func TestCostIsLinear(t *testing.T) {
 	const budget = 64 << 20
 	direct := func(t *testing.T) (*served, string) {
 		s := serve(t)
-		s.engine.HeardLevel(level.Newest)
 		return s, s.addr
 	}
 	through := func(resumable bool) func(*testing.T) (*served, string) {

@@ -5,7 +5,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/redoubtdb/redoubt/internal/storage/level"
 	"github.com/redoubtdb/redoubt/internal/storage/replyset"
 	"github.com/redoubtdb/redoubt/node/command"
 	"github.com/redoubtdb/redoubt/node/internal/engine"
@@ -16,7 +15,7 @@ import (
 var largeJob = strings.Repeat("j", 2*replyset.SmallReplies)
 
 func leadWithReplyBudget(t *testing.T, budget int) *served {
-	s := serveLinksOf(t, level.Resumption, engine.Config{Table: command.NewTable(command.Data(), engine.Rows()), StoredReplyBudget: budget})
+	s := serveLinksOf(t, engine.Config{Table: command.NewTable(command.Data(), engine.Rows()), StoredReplyBudget: budget})
 	s.log = enginetest.Lead(s.engine)
 	return s
 }
@@ -93,13 +92,14 @@ func TestLargeRepliesDisplaceOnlyTheOldestLargeOnes(t *testing.T) {
 	const size = replyset.MaxReply - 100
 	s := leadWithReplyBudget(t, 2*replyset.MaxMemory) // so that no write waits
 	idle, small, oldest, newest := linkTo(s), linkTo(s), linkTo(s), linkTo(s)
-	talk(t, s).Ask(fmt.Sprintf("SETRANGE k %d x", size))
+	// A stored value would need only a reference.
+	large := fmt.Sprintf(`EVAL "redis.call('INCR','k') return string.rep('x',%d)" 0`, size)
 	small.lose("INCR n")
-	oldest.lose("GETEX k EX 100")
-	for i := range replyset.MaxMemory/size + 1 {
-		linkTo(s).ask(fmt.Sprintf("GETEX k EX %d", 1000+i))
+	oldest.lose(large)
+	for range replyset.MaxMemory/size + 1 {
+		linkTo(s).ask(large)
 	}
-	want := newest.lose("GETEX k EX 200")
+	want := newest.lose(large)
 	if _, memory := s.stored(); memory > replyset.MaxMemory {
 		t.Errorf("the records take %d bytes", memory)
 	}

@@ -3,15 +3,13 @@ package server
 import (
 	"strings"
 	"testing"
-
-	"github.com/redoubtdb/redoubt/internal/storage/level"
 )
 
 // The next primary has the other dialect. The references follow replies and effects whose number and length depend on it.
 func TestRepeatedRepliesKeepTheirDialect(t *testing.T) {
 	const size = 5000
 	for valkey, trimmed := range map[bool]string{false: "*1 :0", true: "*1 :6"} {
-		s := leadLinksAt(t, level.Newest)
+		s := leadLinks(t)
 		s.engine.Dialect.Valkey.Store(valkey)
 		r := linkTo(s)
 		r.ask(withValues("HELLO 3;FT.CREATE i ON JSON SCHEMA $[0] AS n NUMERIC;JSON.SET a $ [0,1,2,3,4,5,6];JSON.SET b $ [1];EXPIRE b 1000;SET k @1;HSET h f @2", size))

@@ -3,13 +3,11 @@ package server
 import (
 	"strings"
 	"testing"
-
-	"github.com/redoubtdb/redoubt/internal/storage/level"
 )
 
 func TestConnectionsResumeDuringAnExportStop(t *testing.T) {
 	const refusal = "EXPORTING writes are stopped for a switch to another server; see redoubt export --status"
-	s := leadLinksAt(t, level.Exports)
+	s := leadLinks(t)
 	written, queued := linkTo(s), linkTo(s)
 	written.lose("INCR n")
 	queued.sendUnheard("MULTI;INCR n")
@@ -23,7 +21,7 @@ func TestConnectionsResumeDuringAnExportStop(t *testing.T) {
 }
 
 func TestCommittedExportEndsTheWaitsForKeys(t *testing.T) {
-	s := leadLinksAt(t, level.Exports)
+	s := leadLinks(t)
 	worker, admin := talk(t, s), talk(t, s)
 	worker.Block("BLPOP jobs 0")
 	admin.Ask("EXPORT STOP id 3600000")

@@ -9,7 +9,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/redoubtdb/redoubt/internal/storage/level"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 	"github.com/redoubtdb/redoubt/node/command"
 	"github.com/redoubtdb/redoubt/node/internal/cluster"
@@ -28,27 +27,26 @@ func noError(t *testing.T, err error) {
 	}
 }
 
-// serveLinks makes a replica at a level that accepts resumable links.
-func serveLinks(t *testing.T, at int) *served {
+// serveLinks makes a replica that accepts resumable links.
+func serveLinks(t *testing.T) *served {
 	t.Helper()
-	return serveLinksOf(t, at, engine.Config{Table: command.NewTable(command.Data(), engine.Rows())})
+	return serveLinksOf(t, engine.Config{Table: command.NewTable(command.Data(), engine.Rows())})
 }
 
-func serveLinksOf(t *testing.T, at int, cfg engine.Config) *served {
+func serveLinksOf(t *testing.T, cfg engine.Config) *served {
 	t.Helper()
 	id, err := channel.NewIdentity()
 	noError(t, err)
 	s := serveEngine(t, Nodes{Key: id.Key(), Accepting: id.Accepting(func(string) bool { return true })}, cfg)
 	s.settings.ResumeConnections.Store(true)
 	s.settings.SidecarRelays.Store(true)
-	s.engine.HeardLevel(at)
 	s.engine.LoginKey.Derive("secret", "test", 0)
 	return s
 }
 
 func leadLinks(t *testing.T) *served {
 	t.Helper()
-	s := serveLinks(t, level.Resumption)
+	s := serveLinks(t)
 	s.log = enginetest.Lead(s.engine)
 	return s
 }
@@ -59,7 +57,7 @@ func (s *served) crash() *served {
 	t := s.t
 	t.Helper()
 	s.log.Lose()
-	next := serveLinks(t, level.Resumption)
+	next := serveLinks(t)
 	from := s.engine
 	if from.Position().Seq == 0 {
 		noError(t, s.log.Follow(next.engine))

@@ -9,25 +9,17 @@ import (
 	"testing"
 	"time"
 
-	"github.com/redoubtdb/redoubt/internal/storage/level"
 	"github.com/redoubtdb/redoubt/node/internal/engine/enginetest"
 	"github.com/redoubtdb/redoubt/node/internal/memory/eviction"
 	"github.com/redoubtdb/redoubt/node/keyspace"
 	"github.com/redoubtdb/redoubt/wal"
 )
 
-func leadLinksAt(t *testing.T, at int) *served {
-	t.Helper()
-	s := serveLinks(t, at)
-	s.log = enginetest.Lead(s.engine)
-	return s
-}
-
 // promoteReplica returns the next primary, which has applied what s has committed. Its hash tables have another order.
 func (s *served) promoteReplica() *served {
 	s.t.Helper()
 	s.log.Lose()
-	next := serveLinks(s.t, s.engine.Level())
+	next := serveLinks(s.t)
 	next.engine.Lock()
 	next.engine.Adopt(keyspace.New(keyspace.Config{InlineCollections: true, HashSeed: keyspace.RandomHashSeed()}), wal.Position{})
 	next.engine.Unlock()
@@ -65,7 +57,7 @@ func TestStoredValuesAreLoggedByReference(t *testing.T) {
 	for _, commands := range storedReplies {
 		t.Run(commands, func(t *testing.T) {
 			for i, size := range []int{60, 5000} { // compact and large encodings
-				s := leadLinksAt(t, level.References)
+				s := leadLinks(t)
 				r := linkTo(s)
 				r.ask(withValues(fmt.Sprint("HELLO ", 2+i, ";EVAL return 0;", storedValues), size))
 				before := s.engine.Health.RecordBytes.Load()
@@ -93,7 +85,7 @@ func TestReferencesResolveOnARunningReplica(t *testing.T) {
 		`MULTI;SET k @0;GET k;EVAL "redis.call('set','x',string.rep('x',11e5))" 0;EXEC`, // is rolled back
 	}, storedReplies...)
 	for seed := range uint64(30) {
-		rng, s := rand.New(rand.NewPCG(seed, 0)), leadLinksAt(t, level.References)
+		rng, s := rand.New(rand.NewPCG(seed, 0)), leadLinks(t)
 		s.engine.Limits.Effects.Store(1 << 20)
 		pick := func() string {
 			return withValues(commands[rng.IntN(1+rng.IntN(len(commands)))], 40+rng.IntN(60))
@@ -118,23 +110,21 @@ func TestReferencesResolveOnARunningReplica(t *testing.T) {
 
 func TestOnlyChangedValuesAreLogged(t *testing.T) {
 	const size = 5000
-	for at, copies := range map[int]uint64{level.References - 1: 3, level.References: 1} {
-		s := leadLinksAt(t, at)
-		r := linkTo(s)
-		r.ask(withValues("MSET a @1 b @2 c @3", size))
-		want := r.lose("MGET a b c")
-		linkTo(s).ask("EXPIRE a 1000;SETRANGE b 0 x")
-		want += " " + r.lose("DEL a b c")
-		if logged := s.engine.Health.RecordBytes.Load(); logged/size != copies {
-			t.Errorf("level %d: %d bytes are logged, want %d values", at, logged, copies)
-		}
-		r.resumeAt(s.promoteReplica())
-		r.want(r.replies(), want)
+	s := leadLinks(t)
+	r := linkTo(s)
+	r.ask(withValues("MSET a @1 b @2 c @3", size))
+	want := r.lose("MGET a b c")
+	linkTo(s).ask("EXPIRE a 1000;SETRANGE b 0 x")
+	want += " " + r.lose("DEL a b c")
+	if logged := s.engine.Health.RecordBytes.Load(); logged/size != 1 {
+		t.Errorf("%d bytes are logged, want one value", logged)
 	}
+	r.resumeAt(s.promoteReplica())
+	r.want(r.replies(), want)
 }
 
 func TestReferenceFollowsTheInvalidationOfAnEvictedKey(t *testing.T) {
-	s := leadLinksAt(t, level.References)
+	s := leadLinks(t)
 	r := linkTo(s)
 	r.ask(withValues("HELLO 3;CLIENT TRACKING ON;SET k @1;SET cached v EX 1000;GET cached", 100))
 	s.engine.Lock()
@@ -148,7 +138,7 @@ func TestReferenceFollowsTheInvalidationOfAnEvictedKey(t *testing.T) {
 }
 
 func TestReferenceNeedsNoRoomForItsValue(t *testing.T) {
-	s := leadLinksAt(t, level.References)
+	s := leadLinks(t)
 	r := linkTo(s)
 	r.ask("SETRANGE k 5000 x")
 	s.log.RefuseBeyond(4000, errors.New("full"))

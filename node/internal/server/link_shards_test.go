@@ -6,7 +6,6 @@ import (
 	"testing"
 
 	"github.com/redoubtdb/redoubt/internal/slot/migration"
-	"github.com/redoubtdb/redoubt/internal/storage/level"
 	"github.com/redoubtdb/redoubt/node/command"
 	"github.com/redoubtdb/redoubt/node/internal/cluster"
 	"github.com/redoubtdb/redoubt/node/internal/engine"
@@ -33,7 +32,7 @@ func (twoShards) View() *cluster.View {
 // leadShard makes a primary in cluster mode. It has followed the log of previous, unless that is nil.
 func leadShard(t *testing.T, previous *served) *served {
 	t.Helper()
-	s := serveLinksOf(t, level.References, engine.Config{
+	s := serveLinksOf(t, engine.Config{
 		Table: command.NewTable(command.Data(), engine.Rows()), Keyspace: keyspace.New(keyspace.Config{Slots: true}), Cluster: twoShards{},
 	})
 	s.engine.Router.ViewChanged()

@@ -3,13 +3,11 @@ package server
 import (
 	"bytes"
 	"errors"
-	"fmt"
 	"io"
 	"strings"
 	"testing"
 	"time"
 
-	"github.com/redoubtdb/redoubt/internal/storage/level"
 	"github.com/redoubtdb/redoubt/node/internal/engine/enginetest"
 	"github.com/redoubtdb/redoubt/node/internal/forward/resume"
 )
@@ -235,19 +233,6 @@ func TestMessagesCountAsOutput(t *testing.T) {
 	r.want(r.replies(), ":1")
 }
 
-func TestRecordsNeedTheirLevel(t *testing.T) {
-	s := serveLinks(t, level.Resumption-1)
-	s.log = enginetest.Lead(s.engine)
-	r := linkTo(s)
-	r.ask("SELECT 1;SET n 1")
-	r.want(fmt.Sprintf("%s %s", r.pin, s.log.Units(0)), string(resume.OldFormat)+" [SET n 1]")
-	s.engine.HeardLevel(level.Resumption)
-	r.ask("PING")
-	r.lose("INCR n")
-	r.resumeAt(s.crash())
-	r.want(r.replies(), ":2")
-}
-
 func TestRecordOfASetIsSmall(t *testing.T) {
 	s := leadLinks(t)
 	set := "SET k " + strings.Repeat("v", 200)
@@ -269,7 +254,7 @@ func TestReplyIsNotLoggedWithoutRoom(t *testing.T) {
 	r := linkTo(s)
 	r.ask("SETRANGE k 5000 x")
 	s.log.RefuseBeyond(4000, errors.New("full"))
-	r.lose("GETDEL k")
+	r.lose(`EVAL "redis.call('DEL','k') return string.rep('x',5000)" 0`) // a stored value would need only a reference
 	r.resumeAt(s.crash())
 	r.want(r.replies(), "closed: too_large")
 }

@@ -14,7 +14,6 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/internal/crypto/idtoken"
-	"github.com/redoubtdb/redoubt/internal/storage/level"
 	"github.com/redoubtdb/redoubt/internal/test/bubble"
 	"github.com/redoubtdb/redoubt/internal/test/oidcstub"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
@@ -188,7 +187,7 @@ func TestRelayRenewsItsLogin(t *testing.T) {
 	t.Parallel()
 	var hours atomic.Int64
 	clock := func(now time.Time) time.Time { return now.Add(time.Duration(hours.Load()) * time.Hour) }
-	s := withTokenUsers(t, serveLinksOf(t, level.Resumption, engine.Config{Table: command.NewTable(command.Data(), engine.Rows()), Clock: clock}))
+	s := withTokenUsers(t, serveLinksOf(t, engine.Config{Table: command.NewTable(command.Data(), engine.Rows()), Clock: clock}))
 	s.log = enginetest.Lead(s.engine)
 	id, err := channel.NewIdentity()
 	noError(t, err)

@@ -5,7 +5,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/redoubtdb/redoubt/internal/storage/level"
 	"github.com/redoubtdb/redoubt/node/command/commandtest"
 )
 
@@ -65,7 +64,6 @@ func TestWriteWithTooLargeAReplyChangesNothing(t *testing.T) {
 		t.Run(setting, func(t *testing.T) {
 			s := serve(t)
 			c := talk(t, s)
-			s.engine.HeardLevel(level.Newest)
 			wantPrefix(t, c.Get(fill), "$-1")
 			limit(s.settings)
 			state := func() string {

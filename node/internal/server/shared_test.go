@@ -13,7 +13,6 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"github.com/redoubtdb/redoubt/internal/storage/level"
 	"github.com/redoubtdb/redoubt/node/command/commandtest"
 	"github.com/redoubtdb/redoubt/node/internal/engine/enginetest"
 	"github.com/redoubtdb/redoubt/node/internal/forward/channel"
@@ -58,7 +57,6 @@ func serveRelayed(t *testing.T, resumable, sidecar bool) *relayed {
 	s.served = serveWith(t, Nodes{Key: id.Key(), LocalLinks: true, Accepting: id.Accepting(func(key string) bool { return key == s.id.Load().Key() })})
 	s.settings.ResumeConnections.Store(resumable)
 	s.settings.SidecarRelays.Store(sidecar)
-	s.engine.HeardLevel(level.Resumption)
 	s.engine.LoginKey.Derive("secret", "test", 0)
 	s.log = enginetest.Lead(s.engine)
 	ln, err := net.Listen("tcp", "127.0.0.1:0")

@@ -58,10 +58,12 @@ func (s *served) askAll(requests ...string) {
 
 func TestOtherCommandsRunWhileCommitsAreStalled(t *testing.T) {
 	underBudget(t, func(t *testing.T, s *served) {
+		s.askAll(`SCRIPT LOAD "return 1"`) // its first use would wait for the log
+		from := s.log.Committed() + 1
 		s.log.Stall()
 		s.askAll("GET k", `EVAL_RO "return 1" 0`, "MULTI", "GET k", "EXEC", "MULTI", "LPOP q", "DISCARD")
 		s.peer().sendAndSettle("SET k v\r\nMULTI\r\nINCR n\r\nEXEC")
-		if units := s.log.Units(0); len(units) != 2 {
+		if units := s.log.Units(from); len(units) != 2 {
 			t.Errorf("logged %q", units)
 		}
 	})

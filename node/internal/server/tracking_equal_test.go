@@ -3,7 +3,6 @@ package server
 import (
 	"testing"
 
-	"github.com/redoubtdb/redoubt/internal/storage/level"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 	"github.com/redoubtdb/redoubt/node/command/commandtest"
 )
@@ -205,7 +204,6 @@ func TestTrackingEqualsRedis(t *testing.T) {
 func TestTrackingInScriptsEqualsRedis(t *testing.T) {
 	n, redis := serve(t), testenv.Redis8.Start(t)
 	n.engine.Lock()
-	n.engine.HeardLevel(level.Scripts)
 	n.engine.Unlock()
 	for _, addr := range []string{n.addr, redis.Addr} {
 		commandtest.Dial(t, addr).Do("FUNCTION", "LOAD", `#!lua name=l

@@ -95,7 +95,7 @@ func (f *follower) take(effect wal.Effect, at int) error {
 	default:
 		return nil
 	}
-	if own := f.d.Log.Level(); levelOfKeys(at) > own {
+	if own := f.d.Log.Level(); at > own {
 		return refusal{Reason: fmt.Sprintf("shard %d is at format level %d and shard %d at level %d; %s", f.move.Source, at, f.move.Target, own, level.Advice())}
 	}
 	f.in.Effects = append(f.in.Effects, wal.Effect{DB: effect.DB, Args: slices.Clone(effect.Args)})
@@ -103,15 +103,6 @@ func (f *follower) take(effect wal.Effect, at int) error {
 		f.in.Size += int64(len(a)) + 2
 	}
 	return nil
-}
-
-// levelOfKeys is the level that a target needs for the effects that it takes from an entry of some level. A move
-// continues while its shards rise one after the other to a level that has no new effects on keys.
-func levelOfKeys(at int) int {
-	if level.IndexFailures <= at && at <= level.RegistrationCopies { // the target checks each definition of an index
-		return level.Slots
-	}
-	return at
 }
 
 func (f *follower) caughtUp() error {

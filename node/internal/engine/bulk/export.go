@@ -3,7 +3,6 @@ package bulk
 import (
 	"math"
 
-	"github.com/redoubtdb/redoubt/internal/storage/level"
 	"github.com/redoubtdb/redoubt/node/command"
 	"github.com/redoubtdb/redoubt/node/keyspace"
 	"github.com/redoubtdb/redoubt/node/resp"
@@ -11,7 +10,6 @@ import (
 
 // EXPORT stops a shard's writes for a switch to another server. The stop is logged as an import that has no importer
 // (keyspace.ExportEntry), so it survives failovers and also stops expiry, eviction, slot moves and live restores.
-// It needs level.Exports, so that no node can take it for a real import.
 //
 // A stop expires unless it is committed first. The log orders the two, so safety depends on no clock.
 // A committed stop also refuses reads, unless the client accepts stale data (superseded.go in the engine).
@@ -78,10 +76,6 @@ var exportHelp = []string{
 func validWord(word []byte) bool { return len(word) > 0 && len(word) <= maxImportWord }
 
 func (im *Importer) stopWrites(x *command.Ctx, _ Client) error {
-	if !x.Writes(level.Exports) {
-		x.NeedsLevel(level.Exports)
-		return nil
-	}
 	ms, ok := resp.ParseInt(x.Args[3])
 	if !ok || ms <= 0 || ms > math.MaxInt32 || !validWord(x.Args[2]) {
 		return command.ErrSyntax

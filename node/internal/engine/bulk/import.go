@@ -4,7 +4,6 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/redoubtdb/redoubt/internal/storage/level"
 	"github.com/redoubtdb/redoubt/node/command"
 	"github.com/redoubtdb/redoubt/node/keyspace"
 )
@@ -130,10 +129,6 @@ var importHelp = []string{
 
 // write runs a subcommand that writes, which replies unless it returns an error.
 func (im *Importer) write(x *command.Ctx, c Client, run importHandler) {
-	if !x.Writes(level.Imports) {
-		x.NeedsLevel(level.Imports)
-		return
-	}
 	x.Mode = command.Primary
 	err := permitImport(x, c)
 	if err == nil {
@@ -239,10 +234,6 @@ func (im *Importer) status(x *command.Ctx) {
 	}
 	if err != nil {
 		x.Out.Error(err.Error())
-		return
-	}
-	if o.mode == "INDEXES" && !x.Writes(level.Indexes) {
-		x.NeedsLevel(level.Indexes)
 		return
 	}
 	answerImportState(x, o.mode == "INDEXES")

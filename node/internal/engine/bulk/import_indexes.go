@@ -51,9 +51,6 @@ func (im *Importer) replaceCatalog(x *command.Ctx, c Client, source string, cata
 	if err := c.Permit(create, args); err != nil {
 		return err
 	}
-	if err := create.CheckLevel(args, x.Level); err != nil {
-		return err
-	}
 	if source == sourceindex.Own {
 		return command.ErrSyntax
 	}
@@ -85,9 +82,6 @@ func defineImported(x *command.Ctx, catalogs map[string]string) error {
 		return fmt.Errorf("ERR %w", err)
 	}
 	if effect := command.AllIndexesEffect(all); !slices.EqualFunc(effect, command.AllIndexesEffect(x.KS.Indexes()), bytes.Equal) {
-		if err := command.CheckIndexLevel(effect, x.Level); err != nil {
-			return fmt.Errorf("ERR %w", err)
-		}
 		x.ReplaceIndexes(effect)
 	}
 	return nil

@@ -7,7 +7,6 @@ import (
 	"sync/atomic"
 
 	"github.com/redoubtdb/redoubt/internal/slot"
-	"github.com/redoubtdb/redoubt/internal/storage/level"
 	"github.com/redoubtdb/redoubt/node/command"
 	"github.com/redoubtdb/redoubt/node/internal/search"
 	"github.com/redoubtdb/redoubt/node/keyspace"
@@ -119,10 +118,6 @@ var restoreHelp = []string{
 func (rs *Restorer) serve(x *command.Ctx, c Watcher, run restoreHandler) error {
 	if err := rs.env.RequirePrimary(); err != nil {
 		return err
-	}
-	if !x.Writes(level.Restores) {
-		x.NeedsLevel(level.Restores)
-		return nil
 	}
 	return run(rs, x, c)
 }

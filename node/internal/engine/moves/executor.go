@@ -49,8 +49,6 @@ type Log interface {
 	RunUnit(ctx context.Context, fn func() error) (seq uint64, _ error)
 	// AwaitCommit waits until an entry is committed. The lock is not held.
 	AwaitCommit(ctx context.Context, seq uint64) error
-	// Level returns the shard's format level. The lock is not needed.
-	Level() int
 
 	// Tail returns the term's epoch and its last executed entry.
 	Tail() (epoch int64, seq uint64)

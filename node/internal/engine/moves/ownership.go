@@ -4,18 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"time"
 
-	"github.com/redoubtdb/redoubt/internal/base/backoff"
 	"github.com/redoubtdb/redoubt/internal/slot"
 	"github.com/redoubtdb/redoubt/internal/slot/migration"
-	"github.com/redoubtdb/redoubt/internal/storage/level"
 	"github.com/redoubtdb/redoubt/node/command"
 	"github.com/redoubtdb/redoubt/wal"
 )
-
-// levelPoll is how often AssignSlots checks the format level.
-const levelPoll = 10 * time.Millisecond
 
 // Ownership returns the shard's ownership, which may be nil. On a primary it also returns the entry that has
 // its version, and a channel for one receiver that is told of later versions.
@@ -26,13 +20,8 @@ func (ex *Executor) Ownership() (st *migration.State, seq uint64, changed <-chan
 }
 
 // AssignSlots logs the slots that the shard starts with, unless it has ownership already. It waits for
-// level.Slots and for the commit. It fails if the shard has or expects keys of other slots.
+// the commit. It fails if the shard has or expects keys of other slots.
 func (ex *Executor) AssignSlots(ctx context.Context, slots slot.Set) error {
-	for ex.env.Log.Level() < level.Slots {
-		if err := backoff.Sleep(ctx, levelPoll); err != nil {
-			return err
-		}
-	}
 	_, err := ex.env.Log.RunUnit(ctx, func() error {
 		switch shard := ex.env.Shard; {
 		case ex.keyspace().Ownership() != nil:

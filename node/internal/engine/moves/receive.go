@@ -4,13 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 
 	"github.com/redoubtdb/redoubt/internal/base/argv"
 	"github.com/redoubtdb/redoubt/internal/base/large"
 	"github.com/redoubtdb/redoubt/internal/slot"
 	"github.com/redoubtdb/redoubt/internal/slot/migration"
-	"github.com/redoubtdb/redoubt/internal/storage/level"
 	"github.com/redoubtdb/redoubt/node/command"
 	"github.com/redoubtdb/redoubt/node/keyspace"
 	"github.com/redoubtdb/redoubt/wal"
@@ -117,9 +115,6 @@ func (ex *Executor) receive(st *migration.State, m *migration.Move, in *Incoming
 		if !ks.Has(f.DB) {
 			return fmt.Errorf("the keys are in database %d, and shard %d has %d databases; start its nodes with more --databases", f.DB, st.Shard(), ks.NumDBs())
 		}
-		if err := command.CheckIndexLevel(f.Args, ex.env.Log.Level()); err != nil {
-			return err
-		}
 	}
 	if in.Shared != nil {
 		if err := ex.applyShared(in); err != nil {
@@ -156,17 +151,11 @@ func (ex *Executor) receive(st *migration.State, m *migration.Move, in *Incoming
 // applyShared applies the effects of Shared. After a NoRoomError nothing has changed.
 func (ex *Executor) applyShared(in *Incoming) error {
 	effects, err := in.Shared(ex.keyspace(), ex.env.Store.CheckLibrary)
-	if ex.env.Log.Level() < level.IndexFailures {
-		effects = slices.DeleteFunc(effects, func(f wal.Effect) bool { return command.IsIndexBuildEffect(f.Args) })
-	}
 	if err != nil || len(effects) == 0 {
 		return err
 	}
 	var size int64
 	for _, f := range effects {
-		if err := command.CheckIndexLevel(f.Args, ex.env.Log.Level()); err != nil {
-			return err
-		}
 		size += argv.Memory(f.Args)
 	}
 	if err := ex.env.Log.Admit(size); err != nil {

@@ -22,7 +22,7 @@ type StoreEnv struct {
 
 // Store is the script cache as clients see it. It has two parts. The logged part is shard state
 // (Keyspace.Scripts): every later primary has it, and only the primary changes it. The local part holds what this
-// node has compiled, including scripts that it could not log: on a replica, below level.Scripts, or while
+// node has compiled, including scripts that it could not log: on a replica, or while
 // the log is full. A primary logs such a script when it is next used.
 type Store struct {
 	Local Cache

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/redoubtdb/redoubt/internal/storage/level"
 	"github.com/redoubtdb/redoubt/node/command"
 	"github.com/redoubtdb/redoubt/node/keyspace"
 )
@@ -72,23 +71,6 @@ func (c *Command) Definitions(ctx context.Context) (h *Header, _ error) {
 		return err
 	})
 	return h, err
-}
-
-// RequireLevel fails unless every shard is at a format level, and so can copy a definition that needs it.
-func (c *Command) RequireLevel(ctx context.Context, needs int) error {
-	return c.retry(ctx, Request{Op: Info}, func(req *Request) error {
-		for _, shard := range c.shards() {
-			s := start(ctx, req, c.primary(shard))
-			h, err := s.header()
-			if s.close(); err != nil {
-				return err
-			}
-			if h.Level < needs {
-				return fmt.Errorf("ERR this index needs all shards at format level %d, and shard %d is below it: %s", needs, shard, level.Advice())
-			}
-		}
-		return nil
-	})
 }
 
 // CheckCreate fails if the keys of any slot rule out the command, which is an FT.CREATE.

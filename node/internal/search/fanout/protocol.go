@@ -76,7 +76,7 @@ type Header struct {
 	Definition *keyspace.IndexDefinition // of Request.Index; nil: there is none
 	Names      []string                  // of all indexes
 	All        [][]byte                  // see command.AllIndexesEffect
-	Level      int                       // the shard's format level; earlier versions send it at most for Definitions
+	Level      int                       // the shard's format level, which a coordinator of release 880de4ed checks
 }
 
 // Slots is a set of slots that can be sent.

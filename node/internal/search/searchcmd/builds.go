@@ -6,7 +6,6 @@ import (
 	"sync/atomic"
 
 	"github.com/redoubtdb/redoubt/internal/slot/migration"
-	"github.com/redoubtdb/redoubt/internal/storage/level"
 	"github.com/redoubtdb/redoubt/node/command"
 	"github.com/redoubtdb/redoubt/node/internal/search"
 	"github.com/redoubtdb/redoubt/node/keyspace"
@@ -18,7 +17,6 @@ type BuildEnv struct {
 	Logger     *slog.Logger
 	MaxMemory  *atomic.Int64 // maxmemory; 0: no limit
 	BaseMemory int64         // what an empty node counts toward maxmemory
-	Level      func() int    // the shard's format level
 	Primary    func() bool
 	// TryUnit runs fn as a unit of its own, unless the node cannot log one now.
 	TryUnit func(fn func(*command.Ctx))
@@ -41,15 +39,11 @@ func (b *Builds) OverLimit() bool {
 func (b *Builds) Primary() bool { return b.env.Primary() }
 
 // LogOutcomes implements search.Host. The effects are small, so they do not wait for room in the log.
-func (b *Builds) LogOutcomes() {
-	if b.env.Level() >= level.IndexFailures {
-		b.env.TryUnit(b.decide)
-	}
-}
+func (b *Builds) LogOutcomes() { b.env.TryUnit(b.decide) }
 
 // begin makes a definition that the unit has just stored pending. before is the one that it has replaced, or nil.
 func (b *Builds) begin(x *command.Ctx, before, d *keyspace.IndexDefinition) {
-	if build := search.FirstBuild(before, d.Args); !build.Accepted() && x.Writes(level.IndexFailures) && b.env.MaxMemory.Load() != 0 {
+	if build := search.FirstBuild(before, d.Args); !build.Accepted() && b.env.MaxMemory.Load() != 0 {
 		x.SetIndexBuild(d.Name, build)
 	}
 }
@@ -73,9 +67,6 @@ func (b *Builds) BeginCopies(x *command.Ctx, before []*keyspace.IndexDefinition)
 
 // decide adds the outcomes of finished builds to the unit under way.
 func (b *Builds) decide(x *command.Ctx) {
-	if !x.Writes(level.IndexFailures) {
-		return
-	}
 	for _, d := range b.env.Indexes.Outcomes() {
 		if d.Build.State == keyspace.IndexFailed {
 			b.env.Logger.Warn("stopped building a search index because it exceeds maxmemory", "index", d.Name, "maxmemory", b.env.MaxMemory.Load())
@@ -101,9 +92,8 @@ func revertIndex(x *command.Ctx, failed *keyspace.IndexDefinition) {
 	if build.Accepted() {
 		build.State = keyspace.IndexReverted
 	}
-	if x.SetIndex(failed.Name, failed.AcceptedArgs()); x.Writes(level.IndexFailures) {
-		x.SetIndexBuild(failed.Name, build)
-	}
+	x.SetIndex(failed.Name, failed.AcceptedArgs())
+	x.SetIndexBuild(failed.Name, build)
 }
 
 // Building is search.Set.Building. It needs no lock.

@@ -7,7 +7,6 @@ import (
 	"github.com/redoubtdb/redoubt/internal/data/search/aggregate"
 	"github.com/redoubtdb/redoubt/internal/data/search/schema"
 	"github.com/redoubtdb/redoubt/internal/slot"
-	"github.com/redoubtdb/redoubt/internal/storage/level"
 	"github.com/redoubtdb/redoubt/node/command"
 	"github.com/redoubtdb/redoubt/node/internal/search"
 	"github.com/redoubtdb/redoubt/node/internal/search/fanout"
@@ -196,11 +195,6 @@ func listIndexes(j *job, c *fanout.Command) error {
 }
 
 func defineOnShards(j *job, c *fanout.Command) error {
-	if needs := levelOf(c.Request.Command, c.Request.Args[1:]); needs > level.Indexes {
-		if err := c.RequireLevel(j.Context(), needs); err != nil {
-			return err
-		}
-	}
 	err := c.Define(j.Context())
 	if err == nil {
 		j.out.OK()

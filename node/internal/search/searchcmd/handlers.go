@@ -8,7 +8,6 @@ import (
 	"github.com/redoubtdb/redoubt/internal/base/argv"
 	"github.com/redoubtdb/redoubt/internal/data/search/aggregate"
 	"github.com/redoubtdb/redoubt/internal/data/search/schema"
-	"github.com/redoubtdb/redoubt/internal/storage/level"
 	"github.com/redoubtdb/redoubt/node/command"
 	"github.com/redoubtdb/redoubt/node/internal/search"
 )
@@ -51,12 +50,6 @@ func Rows(bind func(*command.Ctx) (*Commands, Client)) []*command.Command {
 		}
 		if flags&command.Write != 0 {
 			c.Reply, c.Effects = command.ReplyShort, command.EffectsArguments // they change definitions
-			c.Level = func(args [][]byte) int {
-				if tooLarge(args) {
-					return level.Indexes
-				}
-				return levelOf(name, explicitArgs(name, stringsOf(args[1:]), false))
-			}
 		}
 		return c
 	}
@@ -85,17 +78,6 @@ func Rows(bind func(*command.Ctx) (*Commands, Client)) []*command.Command {
 	}
 }
 
-// levelOf returns the format level that a command which changes definitions needs. args follow its name.
-func levelOf(name string, args []string) int {
-	switch name {
-	case "ft.create":
-		return schema.Level(args[1:])
-	case "ft.alter":
-		return schema.Level(append([]string{"SCHEMA"}, args[3:]...)) // after SCHEMA ADD
-	}
-	return level.Indexes
-}
-
 func tooLarge(args [][]byte) bool {
 	return len(args) > search.MaxArguments || argv.Memory(args) > maxSearchBytes
 }
@@ -110,13 +92,11 @@ func stringsOf(args [][]byte) []string {
 
 // serve applies the checks that all FT commands share, and runs one.
 func (ft *Commands) serve(x *command.Ctx, c Client, h handler) {
-	switch tooLow := x.Cmd.CheckLevel(x.Args, x.Level); {
+	switch {
 	case x.DB != 0 && x.Cmd.Name == "ft.create":
 		x.Error(errCreateOtherDB)
 	case x.DB != 0:
 		x.Error(errSearchOtherDB)
-	case tooLow != nil:
-		x.Out.Error(tooLow.Error())
 	case tooLarge(x.Args):
 		x.Out.Errorf("ERR a search command may have %d arguments and %d bytes", search.MaxArguments, maxSearchBytes)
 	default:

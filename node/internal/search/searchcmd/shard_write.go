@@ -9,7 +9,6 @@ import (
 
 	"github.com/redoubtdb/redoubt/internal/base/argv"
 	"github.com/redoubtdb/redoubt/internal/slot/migration"
-	"github.com/redoubtdb/redoubt/internal/storage/level"
 	"github.com/redoubtdb/redoubt/node/command"
 	"github.com/redoubtdb/redoubt/node/internal/search/fanout"
 	"github.com/redoubtdb/redoubt/node/keyspace"
@@ -156,9 +155,6 @@ func (s *Shard) CopyIndexes(ctx context.Context, owner *fanout.Header) error {
 		if s.ownsIndexes() || slices.EqualFunc(command.AllIndexesEffect(x.KS.Indexes()), all, bytes.Equal) {
 			return nil
 		}
-		if err := command.CheckIndexLevel(all, x.Level); err != nil {
-			return fanout.Unavailable(err.Error())
-		}
 		if err := s.env.Primary.MayWrite(argv.Memory(all)); err != nil {
 			return fanout.Unavailable(err.Error())
 		}
@@ -166,9 +162,7 @@ func (s *Shard) CopyIndexes(ctx context.Context, owner *fanout.Header) error {
 		if !x.ReplaceIndexes(all) {
 			return fanout.ErrUnknownOp
 		}
-		if owner.Level >= level.IndexFailures { // an older owner could not undo an FT.ALTER
-			s.env.Builds.BeginCopies(x, before)
-		}
+		s.env.Builds.BeginCopies(x, before)
 		return nil
 	})
 	if errors.Is(err, s.env.ErrTermEnded) {
