@@ -2,6 +2,7 @@ package golden
 
 import (
 	"context"
+	"errors"
 	"os"
 	"path/filepath"
 	"testing"
@@ -17,26 +18,38 @@ func TestEveryFolderContinues(t *testing.T) {
 	t.Parallel()
 	for _, r := range append(Releases(t), Levels(t)...) {
 		t.Run(r.Name, func(t *testing.T) {
-			data, answers := dataFile, devFile
+			data := dataFile
 			if r.IsLevel() {
-				data, answers = levelDataFile, levelAnswerFile
+				data = levelDataFile
 			}
 			dir := t.TempDir()
 			if err := Unpack(filepath.Join(r.Dir, data), dir); err != nil {
 				t.Fatal(err)
 			}
-			flags := r.levelFlags("--replicas", "1", "--segment-age", "50ms")
-			l := StartLaptop(t, testenv.Redoubt(t), dir, MovePorts(t, dir), flags...)
-			resumed := r.Name == exportedLevel
+			firstPort := Ports(t)
+			if !r.IsLevel() { // it has a managed cluster too
+				firstPort = MovePorts(t, dir)
+			}
+			l := StartLaptop(t, testenv.Redoubt(t), dir, firstPort, r.levelFlags("--replicas", "1", "--segment-age", "50ms")...)
+			var before string
 			onPrimary(t, l, func(ctx context.Context, db *redis.Client) error {
-				if resumed {
+				if r.Name == exportedLevel {
 					if err := db.Do(ctx, "EXPORT", "RESUME", "FORCE").Err(); err != nil {
 						return err
 					}
 				}
+				if err := db.Del(ctx, "continued").Err(); err != nil { // a replica refuses it
+					return err
+				}
+				before = digestOnPrimary(t, db)
 				return db.Set(ctx, "continued", 1, 0).Err()
 			})
-			l.Run("failover")
+			testenv.Eventually(t, patience, "a failover, once the replica has loaded", func(context.Context) error {
+				if out, code := l.Try("failover"); code != 0 {
+					return errors.New(out)
+				}
+				return nil
+			})
 			onPrimary(t, l, func(ctx context.Context, db *redis.Client) error {
 				return db.Rename(ctx, "continued", "failed over").Err()
 			})
@@ -49,8 +62,8 @@ func TestEveryFolderContinues(t *testing.T) {
 			}
 			l = StartLaptop(t, testenv.Redoubt(t), dir, Ports(t), r.levelFlags("--recover")...)
 			onPrimary(t, l, func(ctx context.Context, db *redis.Client) error { return db.GetDel(ctx, "failed over").Err() })
-			if !resumed { // its answers describe the stop of writes
-				answersAsThen(t, r, answers, l.Databases())
+			if after := digestOnPrimary(t, l.Databases()(0)); after != before {
+				t.Errorf("the digest is %s, and was %s", after, before)
 			}
 			l.Stop()
 		})
@@ -59,6 +72,15 @@ func TestEveryFolderContinues(t *testing.T) {
 
 // exportedLevel is the folder whose data ends with the switch of an export.
 const exportedLevel = "78e9660"
+
+func digestOnPrimary(t *testing.T, db *redis.Client) string {
+	t.Helper()
+	sum, err := db.Do(t.Context(), "DEBUG", "DIGEST").Text()
+	if err != nil {
+		t.Fatal(err)
+	}
+	return sum
+}
 
 // onPrimary tries a write on each node, until one accepts it.
 func onPrimary(t *testing.T, l *Laptop, write func(context.Context, *redis.Client) error) {

@@ -253,8 +253,10 @@ func TestReplyIsNotLoggedWithoutRoom(t *testing.T) {
 	s := leadLinks(t)
 	r := linkTo(s)
 	r.ask("SETRANGE k 5000 x")
+	r.lose("GET k")
+	linkTo(s).ask("SETRANGE k 0 y") // so the reply must be copied, because a reference would not do
 	s.log.RefuseBeyond(4000, errors.New("full"))
-	r.lose(`EVAL "redis.call('DEL','k') return string.rep('x',5000)" 0`) // a stored value would need only a reference
+	r.lose("DEL k")
 	r.resumeAt(s.crash())
 	r.want(r.replies(), "closed: too_large")
 }
