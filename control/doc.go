@@ -21,31 +21,7 @@
 //
 // # Keys in etcd
 //
-// Each cluster has its own keys under /redoubt/<cluster>/ (package etcdfence). The control plane reads those,
-// and writes the users, ACLs and parameters there that managed nodes watch, and `inherited` (reconcile.Inheritance). Its own keys are under
-// /redoubt-control/:
-//
-//	hosts/<host>                 fleet.Host, under the agent's lease
-//	draining/<host>              present while the host is drained
-//	unfit/<host>                 fleet.Unfitness, written by the host's server
-//	assigned/<host>/<node>       fleet.Assignment, written by the control plane
-//	status/<host>/<node>         fleet.Status, written by the agent
-//	preflight/<host>/<id>        fleet.Preflight and then its result, under the caller's lease
-//	endpoints/<cluster>          fleet.Endpoint: the cluster's ports on every host
-//	leader/<lease>               candidates for reconciler; the oldest is elected
-//	restorers/<lease>            candidates that support restore_from; the value lists other features
-//	clusters/<name>              one resource per key: spec, version, status
-//	users/, issuers/, acls/, parameter-groups/, snapshots/<name>
-//	imports/<cluster>            its live import, with the source's credentials
-//	restores/<cluster>           its latest live restore
-//	operations/<id>, events/<id>, tokens/<id>
-//	unannounced-tokens/<id>      a --bootstrap token, until it is in the audit log
-//	deletions/<cluster>/...      objects that are being deleted (package backup)
-//	tasks/, claims/, last-task   snapshots that other control planes run (package control/internal/spread)
-//	founding                     store.Founding: the defaults that the installation began with
-//	state                        the record of the copy in object storage (package internal/control/controlstate)
-//	findings/<name>              what the leader has found wrong (package internal/health)
-//	ca/<cluster>                 the certificate authority of a cluster with TLS
-//
-// Package internal/etcd/etcdauth defines the permissions on these keys.
+// The control plane's own keys are under /redoubt-control/. It also reads each cluster's keys under
+// /redoubt/<cluster>/, and writes the users, ACLs and parameters there that managed nodes watch. Package etcdkeys
+// lists both, and package etcdauth defines the permissions on them.
 package control

@@ -5,10 +5,12 @@ import (
 	"fmt"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/redoubtdb/redoubt/internal/etcd/etcdkeys"
 )
 
 // dataKeys is the folder whose last key holds the newest wrapped data key.
-func (k *keys) dataKeys() string { return k.shard + "keys/" }
+func (k *keys) dataKeys() string { return k.shard + etcdkeys.ShardDataKeys }
 
 // DataKey is the newest record that PublishDataKey was given; nil: none.
 func (s *Shard) DataKey(ctx context.Context) ([]byte, error) {

@@ -4,45 +4,7 @@
 //
 // # Keys
 //
-// A cluster's keys are under /redoubt/<cluster>/:
-//
-//	nodes/<id>                       JSON NodeInfo, on the node's own lease (5 s)
-//	relays/<id>                      the same for a relay, with the key that identifies it to nodes
-//	peers/<nnnn>/<id>                a copy of nodes/<id> for its own shard to watch; only in cluster mode
-//	directory/<id>                   a copy without the node's progress, for the other shards (peerwatch.go)
-//	observers/<id>                   the key of a control plane that may read, import and restore; on a lease
-//	topology                         JSON Topology; absent unless the cluster is sharded
-//	primaries/<nnnn>                 JSON Primary, on the primary's lease; only in cluster mode
-//	slots/<nnnn>                     the slots of a shard, as its primary has published them
-//	moves/<id>                       a request to move slots, with cancelled, status and progress below it
-//	placement/<nnnn>                 the name of a shard's etcd cluster; absent: main
-//	pauses/<id>                      for how long primaries should start no append, see Cut; on a lease
-//	reshard                          the last resharding job, see package internal/jobs/reshard
-//	export                           the targets that an export has promoted; it outlives the cluster
-//	upgrade                          JSON level.Hold: the format level that shards may rise to
-//	users/<name>                     JSON User; only read here, the control plane writes them
-//	issuer-keys/<id>                 the keys for users that log in with tokens, see internal/control/issuerkeys
-//	key-requests/<id>                a node has seen a token with an unknown key
-//	parameters/<name>                JSON: a value as CONFIG SET takes it, for --managed-parameters
-//	creating/<snapshot>              marks unpublished files that the control plane's next attempt may delete
-//	hash-seed                        the secret that seeds hash tables and login proofs; written once
-//	shards/<nnnn>/hash-seed          the shard's copy of it
-//	shards/<nnnn>/keys/<generation>  the newest wrapped data key, see package internal/crypto/keyring
-//	shards/<nnnn>/roster             the nodes seen recently and the keys that they hold, see Roster
-//	shards/<nnnn>/removed/<id>       a node that can never return, on a lease; see RecordRemoval
-//	shards/<nnnn>/leader             JSON Leader, on the primary's lease
-//	shards/<nnnn>/renewed            JSON renewal: the primary's last one, or that its term is over
-//	shards/<nnnn>/sealed             JSON Sealed: the last entry that is in segments, and the Mode
-//	shards/<nnnn>/level              JSON: the format level being written; absent: 1
-//	shards/<nnnn>/owner              the ID under which this etcd owns the objects, see Claim; never deleted
-//	shards/<nnnn>/snapshotter        ID of the node that is creating a snapshot, on its own lease
-//	shards/<nnnn>/repair             JSON Repair
-//	shards/<nnnn>/gap                JSON Gap, until an operator acknowledges it
-//	shards/<nnnn>/reloading          ID of the differing replica that is reloading, on its own lease
-//	shards/<nnnn>/log/<seq>          one wal entry; seq as 20 decimal digits
-//	shards/<nnnn>/pieces/<seq>-<i>   512 KiB of a large entry, see Pieces; i as 10 digits
-//	shards/<nnnn>/handover           JSON Handover, on the primary's lease
-//	shards/<nnnn>/verify/            record, request and reports/<name>, see package internal/history/verdict
+// Package etcdkeys lists a cluster's keys, which are under /redoubt/<cluster>/.
 //
 // The log keys form the head. It starts right after sealed.seq and has no holes, so the log's tail is
 // sealed.seq plus the number of log keys. The sealed key is created with the shard and never deleted. A

@@ -8,6 +8,8 @@ import (
 	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/redoubtdb/redoubt/internal/etcd/etcdkeys"
 )
 
 // Gap records that object storage has lacked entries that a starting node needed. It outlasts the snapshot that makes
@@ -22,7 +24,7 @@ type Gap struct {
 // ErrGapChanged refuses the acknowledgement of a gap that has grown since it was read.
 var ErrGapChanged = errors.New("more entries were found missing in the meantime")
 
-func (k *keys) gap() string { return k.shard + "gap" }
+func (k *keys) gap() string { return k.shard + etcdkeys.ShardGap }
 
 // Gap returns the shard's unacknowledged gap, or nil.
 func (s *Shard) Gap(ctx context.Context) (*Gap, error) {

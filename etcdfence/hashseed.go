@@ -6,9 +6,9 @@ import (
 	"fmt"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
-)
 
-const hashSeedKey = "hash-seed"
+	"github.com/redoubtdb/redoubt/internal/etcd/etcdkeys"
+)
 
 // HashSeed returns the secret from which the nodes of a shard seed their hash tables, and creates it if
 // necessary. It tries until ctx ends. The secret must not be logged or shown to clients or relays: nodes also derive
@@ -19,7 +19,7 @@ const hashSeedKey = "hash-seed"
 //
 // Error: ErrGuard if the shard is not initialized.
 func HashSeed(ctx context.Context, s *Shard) (string, error) {
-	own := s.k.shard + hashSeedKey
+	own := s.k.shard + etcdkeys.ShardHashSeed
 	resp, err := s.read(ctx, clientv3.OpGet(own), clientv3.OpGet(s.k.sealed))
 	switch {
 	case err != nil:
@@ -29,7 +29,7 @@ func HashSeed(ctx context.Context, s *Shard) (string, error) {
 	case kvOf(resp, 1) == nil:
 		return "", fmt.Errorf("create the hash seed: %w", ErrGuard)
 	}
-	secret, err := s.Cluster.proposeHashSeed(ctx, root+s.Cluster.name+"/"+hashSeedKey, rand.Text())
+	secret, err := s.Cluster.proposeHashSeed(ctx, etcdkeys.Cluster(s.Cluster.name)+etcdkeys.HashSeed, rand.Text())
 	if err != nil {
 		return "", err
 	}
@@ -38,7 +38,7 @@ func HashSeed(ctx context.Context, s *Shard) (string, error) {
 
 // ExistingHashSeed is HashSeed without any write. It returns "" if the shard has no secret yet.
 func ExistingHashSeed(ctx context.Context, s *Shard) (string, error) {
-	resp, err := s.read(ctx, clientv3.OpGet(s.k.shard+hashSeedKey))
+	resp, err := s.read(ctx, clientv3.OpGet(s.k.shard+etcdkeys.ShardHashSeed))
 	if err != nil {
 		return "", fmt.Errorf("read the hash seed: %w", err)
 	}

@@ -31,7 +31,7 @@ func TestHashSeed(t *testing.T) {
 		t.Fatalf("want one secret for each cluster, got %q", got)
 	}
 
-	deleted, err := e.cli.Delete(ctx, root+cluster+"/hash-seed")
+	deleted, err := e.cli.Delete(ctx, "/redoubt/"+cluster+"/hash-seed")
 	e.ok(err)
 	if again, err := HashSeed(ctx, second); deleted.Deleted != 1 || again != secret {
 		t.Errorf("without the cluster's key, the shard's secret is %q (%v), want %q", again, err, secret)

@@ -12,6 +12,7 @@ import (
 	"go.etcd.io/etcd/api/v3/mvccpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/redoubtdb/redoubt/internal/etcd/etcdkeys"
 	levels "github.com/redoubtdb/redoubt/internal/storage/level"
 	"github.com/redoubtdb/redoubt/wal"
 )
@@ -41,7 +42,7 @@ func RunsBelowOldest(nodes []NodeInfo) bool {
 	return slices.ContainsFunc(nodes, serves) && FinalizedLevel(nodes) < levels.Oldest
 }
 
-func (c *Cluster) holdKey() string { return root + c.name + "/upgrade" }
+func (c *Cluster) holdKey() string { return etcdkeys.Cluster(c.name) + etcdkeys.Upgrade }
 
 // UpdateHold changes the cluster's hold atomically, and returns the result. It may call change several times.
 func (c *Cluster) UpdateHold(ctx context.Context, change func(levels.Hold) levels.Hold) (levels.Hold, error) {
@@ -63,7 +64,7 @@ func (c *Cluster) UpdateHold(ctx context.Context, change func(levels.Hold) level
 
 // ShardsInMain returns the numbers of the shards that have keys in the main etcd, with or without a topology.
 func (c *Cluster) ShardsInMain(ctx context.Context) (shards []int, _ error) {
-	folder := c.folders.sibling("shards")
+	folder := c.folders.shards
 	for from := folder; ; {
 		resp, err := c.read(ctx, clientv3.OpGet(from, clientv3.WithRange(clientv3.GetPrefixRangeEnd(folder)), clientv3.WithLimit(1), clientv3.WithKeysOnly()))
 		if err != nil {

@@ -7,13 +7,11 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/redoubtdb/redoubt/internal/etcd/etcdkeys"
 	"github.com/redoubtdb/redoubt/wal"
 )
 
-const (
-	root      = "/redoubt/"
-	seqDigits = 20
-)
+const seqDigits = 20 // of etcdkeys.EntryName
 
 // folders are the prefixes, each with its slash, of the keys that all shards of a cluster share.
 type folders struct {
@@ -25,27 +23,27 @@ type folders struct {
 }
 
 func newFolders(cluster string) folders {
-	base := root + cluster + "/"
+	base := etcdkeys.Cluster(cluster)
 	return folders{
-		nodes:      base + "nodes/",
-		peers:      base + "peers/",
-		directory:  base + "directory/",
-		observers:  base + "observers/",
-		relays:     base + "relays/",
-		users:      base + "users/",
-		parameters: base + "parameters/",
-		shards:     base + "shards/",
-		primaries:  base + "primaries/",
-		placement:  base + "placement/",
-		pauses:     base + "pauses/",
-		topology:   base + "topology",
+		nodes:      base + etcdkeys.Nodes,
+		peers:      base + etcdkeys.Peers,
+		directory:  base + etcdkeys.Directory,
+		observers:  base + etcdkeys.Observers,
+		relays:     base + etcdkeys.Relays,
+		users:      base + etcdkeys.Users,
+		parameters: base + etcdkeys.Parameters,
+		shards:     base + etcdkeys.Shards,
+		primaries:  base + etcdkeys.Primaries,
+		placement:  base + etcdkeys.Placement,
+		pauses:     base + etcdkeys.Pauses,
+		topology:   base + etcdkeys.Topology,
 
-		issuerKeys:  base + "issuer-keys/",
-		keyRequests: base + "key-requests/",
+		issuerKeys:  base + etcdkeys.IssuerKeys,
+		keyRequests: base + etcdkeys.KeyRequests,
 	}
 }
 
-// keys are the etcd keys of one shard; see the package comment.
+// keys are the etcd keys of one shard; see package etcdkeys.
 type keys struct {
 	shard     string // prefix, with its slash
 	leader    string
@@ -61,23 +59,23 @@ type keys struct {
 }
 
 func newKeys(cluster string, shard int) keys {
-	p := root + cluster + fmt.Sprintf("/shards/%04d/", shard)
+	p := etcdkeys.Shard(cluster, shard)
 	return keys{
 		shard:     p,
-		leader:    p + "leader",
+		leader:    p + etcdkeys.ShardLeader,
 		primary:   newFolders(cluster).primaries + fmt.Sprintf("%04d", shard),
-		sealed:    p + "sealed",
-		owner:     p + "owner",
-		handover:  p + "handover",
-		renewed:   p + "renewed",
-		log:       p + "log/",
-		logEnd:    clientv3.GetPrefixRangeEnd(p + "log/"),
-		pieces:    p + "pieces/",
-		piecesEnd: clientv3.GetPrefixRangeEnd(p + "pieces/"),
+		sealed:    p + etcdkeys.ShardSealed,
+		owner:     p + etcdkeys.ShardOwner,
+		handover:  p + etcdkeys.ShardHandover,
+		renewed:   p + etcdkeys.ShardRenewed,
+		log:       p + etcdkeys.ShardLog,
+		logEnd:    clientv3.GetPrefixRangeEnd(p + etcdkeys.ShardLog),
+		pieces:    p + etcdkeys.ShardPieces,
+		piecesEnd: clientv3.GetPrefixRangeEnd(p + etcdkeys.ShardPieces),
 	}
 }
 
-func (k *keys) entry(seq uint64) string { return k.log + fmt.Sprintf("%020d", seq) }
+func (k *keys) entry(seq uint64) string { return k.log + etcdkeys.EntryName(seq) }
 
 // entryAfter is the end of a range whose last key is entry(seq).
 func (k *keys) entryAfter(seq uint64) string {
@@ -93,7 +91,7 @@ func (k *keys) entrySize(valueBytes int) int64 {
 }
 
 // piece is the key of the i-th piece of entry seq, counted from 0.
-func (k *keys) piece(seq uint64, i int) string { return k.pieces + fmt.Sprintf("%020d-%010d", seq, i) }
+func (k *keys) piece(seq uint64, i int) string { return k.pieces + etcdkeys.PieceName(seq, i) }
 
 // piecesAfter separates the pieces of entries up to seq from those of later entries.
 func (k *keys) piecesAfter(seq uint64) string {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/internal/base/backoff"
+	"github.com/redoubtdb/redoubt/internal/etcd/etcdkeys"
 	"github.com/redoubtdb/redoubt/wal"
 	"go.etcd.io/etcd/api/v3/mvccpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
@@ -23,7 +24,7 @@ type shardLevel struct {
 	Time  time.Time `json:"time"` // when it was raised
 }
 
-func (k *keys) level() string { return k.shard + "level" }
+func (k *keys) level() string { return k.shard + etcdkeys.ShardLevel }
 
 // Level is the level that the shard's nodes must read, see package internal/storage/level.
 func (s *Shard) Level(ctx context.Context) (int, error) {

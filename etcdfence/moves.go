@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/redoubtdb/redoubt/internal/etcd/etcdkeys"
 	"github.com/redoubtdb/redoubt/internal/etcd/etcdset"
 	"github.com/redoubtdb/redoubt/internal/slot"
 	"github.com/redoubtdb/redoubt/internal/slot/migration"
@@ -89,7 +90,7 @@ func (m *Move) Request() migration.Request {
 	}
 }
 
-func (c *Cluster) moveKey(id string) string { return c.folders.sibling("moves") + id }
+func (c *Cluster) moveKey(id string) string { return etcdkeys.Cluster(c.name) + etcdkeys.Moves + id }
 
 func exists(key string) clientv3.Cmp { return clientv3.Compare(clientv3.CreateRevision(key), ">", 0) }
 

@@ -8,7 +8,7 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
-	"github.com/redoubtdb/redoubt/internal/etcd/etcdset"
+	"github.com/redoubtdb/redoubt/internal/etcd/etcdkeys"
 )
 
 // oldestEtcd is the first version that is fit for use: with an older one, a member that is no longer
@@ -29,9 +29,6 @@ func tooOld(version string) bool {
 	return false
 }
 
-// ours are the prefixes of all keys that Redoubt has in etcd, in order.
-var ours = []string{"/redoubt-control/", etcdset.Prefix, "/redoubt-server/", root}
-
 // Concerns says what about an etcd is not as it should be for Redoubt, for people: its version, and
 // others who use it. An error is that it did not answer.
 func (c *Cluster) Concerns(ctx context.Context) (all []string, err error) { return c.concerns(ctx) }
@@ -51,7 +48,7 @@ func (c *conn) concerns(ctx context.Context) (all []string, err error) {
 	}
 	var gets []clientv3.Op
 	from := "\x00"
-	for _, prefix := range ours {
+	for _, prefix := range etcdkeys.Roots() {
 		gets = append(gets, clientv3.OpGet(from, clientv3.WithRange(prefix), clientv3.WithCountOnly()))
 		from = clientv3.GetPrefixRangeEnd(prefix)
 	}

@@ -11,6 +11,8 @@ import (
 
 	"go.etcd.io/etcd/api/v3/mvccpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/redoubtdb/redoubt/internal/etcd/etcdkeys"
 )
 
 // RepairAction is what a RepairRequest asks of a node.
@@ -90,7 +92,7 @@ type NodeRepair struct {
 	ReloadAt time.Time `json:"reload_at,omitzero"`
 }
 
-func (k *keys) repair() string { return k.shard + "repair" }
+func (k *keys) repair() string { return k.shard + etcdkeys.ShardRepair }
 
 // Repair reads the shard's repair record.
 func (s *Shard) Repair(ctx context.Context) (Repair, error) {
@@ -160,7 +162,7 @@ func (s *Shard) RequestSnapshot(ctx context.Context, reason string) error {
 
 // LockReload lets one differing replica reload at a time. It works like BecomeSnapshotter, with a key of its own.
 func (s *Shard) LockReload(ctx context.Context, nodeID string) (unlock func(), _ error) {
-	l, err := s.lock(ctx, s.k.shard+"reloading", nodeID)
+	l, err := s.lock(ctx, s.k.shard+etcdkeys.ShardReloading, nodeID)
 	if err != nil {
 		return nil, err
 	}

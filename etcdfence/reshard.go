@@ -5,9 +5,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/redoubtdb/redoubt/internal/etcd/etcdkeys"
 )
 
 // ErrReshardChanged reports that the resharding job is no longer at the revision that the caller has read.
@@ -15,7 +16,7 @@ var ErrReshardChanged = errors.New("the resharding job has changed")
 
 // reshardKey holds the last resharding job. Its value belongs to package internal/jobs/reshard.
 func (c *Cluster) reshardKey() string {
-	return strings.TrimSuffix(c.folders.nodes, "nodes/") + "reshard"
+	return etcdkeys.Cluster(c.name) + etcdkeys.Reshard
 }
 
 // Reshard reads the last resharding job and its revision, which is 0 if there has been none.

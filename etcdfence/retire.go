@@ -10,6 +10,7 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/redoubtdb/redoubt/internal/etcd/etcdkeys"
 	"github.com/redoubtdb/redoubt/internal/etcd/etcdset"
 )
 
@@ -141,7 +142,7 @@ func (c *Cluster) DeleteRemote(ctx context.Context, guards ...clientv3.Cmp) erro
 	if err != nil {
 		return err
 	}
-	prefix := root + c.name + "/"
+	prefix := etcdkeys.Cluster(c.name)
 	_, err = gather(ctx, c, p.Etcds()[1:], needsAll, func(ctx context.Context, to *conn) (*clientv3.TxnResponse, error) {
 		for {
 			before, err := to.read(ctx, clientv3.OpGet(prefix))

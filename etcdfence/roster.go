@@ -8,11 +8,12 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/redoubtdb/redoubt/internal/etcd/etcdkeys"
 	levels "github.com/redoubtdb/redoubt/internal/storage/level"
 )
 
-func (k *keys) roster() string  { return k.shard + "roster" }
-func (k *keys) removed() string { return k.shard + "removed/" }
+func (k *keys) roster() string  { return k.shard + etcdkeys.ShardRoster }
+func (k *keys) removed() string { return k.shard + etcdkeys.ShardRemoved }
 
 // Roster returns what a primary of the shard last gave to StoreRoster, or "". It tries until ctx ends.
 func Roster(ctx context.Context, s *Shard) (string, error) {

@@ -6,9 +6,9 @@ import (
 	"fmt"
 	"maps"
 	"strconv"
-	"strings"
 
 	"github.com/redoubtdb/redoubt/internal/base/backoff"
+	"github.com/redoubtdb/redoubt/internal/etcd/etcdkeys"
 	"github.com/redoubtdb/redoubt/internal/slot"
 	"github.com/redoubtdb/redoubt/internal/slot/migration"
 	"github.com/redoubtdb/redoubt/wal"
@@ -28,12 +28,7 @@ func (s Slots) Map() *slot.Map {
 	return merged
 }
 
-// sibling returns the prefix of another folder of the cluster.
-func (f *folders) sibling(name string) string {
-	return strings.TrimSuffix(f.nodes, "nodes/") + name + "/"
-}
-
-func (c *Cluster) slotsFolder() string { return c.folders.sibling("slots") }
+func (c *Cluster) slotsFolder() string { return etcdkeys.Cluster(c.name) + etcdkeys.Slots }
 
 func (c *Cluster) slotsKey(shard int) string { return c.slotsFolder() + fmt.Sprintf("%04d", shard) }
 

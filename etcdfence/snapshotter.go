@@ -8,6 +8,8 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.etcd.io/etcd/client/v3/concurrency"
+
+	"github.com/redoubtdb/redoubt/internal/etcd/etcdkeys"
 )
 
 // snapshotterTTL is how long the place of a snapshotter stays taken that has died.
@@ -16,7 +18,7 @@ const snapshotterTTL = 10 * time.Second
 // ErrSnapshotterExists: another process makes the shard's snapshots at this moment.
 var ErrSnapshotterExists = errors.New("etcdfence: another process is already creating a snapshot of the shard")
 
-func (k *keys) snapshotter() string { return k.shard + "snapshotter" }
+func (k *keys) snapshotter() string { return k.shard + etcdkeys.ShardSnapshotter }
 
 // Snapshotter is the one process that makes automatic snapshots of a shard, for as long as its
 // key is in etcd. It owns the goroutine that renews the key's lease; Close ends it.

@@ -9,6 +9,7 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/redoubtdb/redoubt/internal/etcd/etcdkeys"
 	"github.com/redoubtdb/redoubt/internal/etcd/etcdset"
 )
 
@@ -59,7 +60,7 @@ func usageOf(ctx context.Context, main *clientv3.Client, clusters []string) (map
 // clusterNames reads one key of each cluster.
 func clusterNames(ctx context.Context, main *clientv3.Client) (names []string, _ error) {
 	c := OpenCluster(main, "", Options{})
-	for from, end := root, clientv3.GetPrefixRangeEnd(root); ; {
+	for from, end := etcdkeys.Clusters, clientv3.GetPrefixRangeEnd(etcdkeys.Clusters); ; {
 		resp, err := c.read(ctx, clientv3.OpGet(from, clientv3.WithRange(end), clientv3.WithLimit(1), clientv3.WithKeysOnly()))
 		if err != nil {
 			return nil, fmt.Errorf("list the clusters: %w", err)
@@ -69,8 +70,8 @@ func clusterNames(ctx context.Context, main *clientv3.Client) (names []string, _
 			return names, nil
 		}
 		from = string(kv.Key) + "\x00"
-		if name, _, ok := strings.Cut(string(kv.Key[len(root):]), "/"); ok {
-			names, from = append(names, name), clientv3.GetPrefixRangeEnd(root+name+"/")
+		if name, _, ok := strings.Cut(string(kv.Key[len(etcdkeys.Clusters):]), "/"); ok {
+			names, from = append(names, name), clientv3.GetPrefixRangeEnd(etcdkeys.Cluster(name))
 		}
 	}
 }

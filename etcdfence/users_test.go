@@ -77,7 +77,7 @@ func TestUsersOfAnotherCluster(t *testing.T) {
 	s := e.open()
 	w := e.watchUsers(s)
 	w.awaitEvent(t, "users")
-	_, err := e.cli.Put(e.ctx(), root+"another/users/x", `{"rules":"on"}`)
+	_, err := e.cli.Put(e.ctx(), "/redoubt/another/users/x", `{"rules":"on"}`)
 	e.ok(err)
 	_, err = e.cli.Put(e.ctx(), s.folders.users+"y", `{"rules":"on"}`)
 	e.ok(err)

@@ -8,9 +8,11 @@ import (
 
 	"go.etcd.io/etcd/api/v3/mvccpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/redoubtdb/redoubt/internal/etcd/etcdkeys"
 )
 
-func (k *keys) verify() string        { return k.shard + "verify/" }
+func (k *keys) verify() string        { return k.shard + etcdkeys.ShardVerify }
 func (k *keys) verifyRecord() string  { return k.verify() + "record" }
 func (k *keys) verifyRequest() string { return k.verify() + "request" }
 func (k *keys) verifyReports() string { return k.verify() + "reports/" }

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"sync"
 	"time"
+
+	"github.com/redoubtdb/redoubt/internal/etcd/etcdkeys"
 )
 
 const (
@@ -32,7 +34,7 @@ func (a *API) health(r *request) (reply, error) {
 	if time.Since(a.well.at) > healthKept {
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(r.Context()), healthTimeout)
 		defer cancel()
-		_, a.well.err = a.etcd.Get(ctx, "/redoubt-control/health")
+		_, a.well.err = a.etcd.Get(ctx, etcdkeys.ControlHealth)
 		a.well.at = time.Now()
 	}
 	if a.well.err != nil {

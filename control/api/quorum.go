@@ -13,6 +13,7 @@ import (
 	"github.com/redoubtdb/redoubt/control/token"
 	"github.com/redoubtdb/redoubt/control/wire"
 	"github.com/redoubtdb/redoubt/internal/base/hedge"
+	"github.com/redoubtdb/redoubt/internal/etcd/etcdkeys"
 	"github.com/redoubtdb/redoubt/internal/health"
 )
 
@@ -71,7 +72,7 @@ func (a *API) checkQuorum(r *request) error {
 		return nil
 	}
 	lostSince := a.quorum.check(r.Context(), func(ctx context.Context) error {
-		_, err := a.etcd.Get(ctx, "/redoubt-control/health", clientv3.WithCountOnly())
+		_, err := a.etcd.Get(ctx, etcdkeys.ControlHealth, clientv3.WithCountOnly())
 		return err
 	})
 	if lostSince.IsZero() {

@@ -6,12 +6,15 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/redoubtdb/redoubt/internal/etcd/etcdkeys"
 	"github.com/redoubtdb/redoubt/s3segments"
 )
 
 // attemptKey exists from the first attempt at a snapshot until it is published or removed. A child that is killed, or
 // cut off from object storage, leaves files that block the snapshot's name. The key tells them from an operator's.
-func attemptKey(cluster, name string) string { return "/redoubt/" + cluster + "/creating/" + name }
+func attemptKey(cluster, name string) string {
+	return etcdkeys.Cluster(cluster) + etcdkeys.Creating + name
+}
 
 // beginAttempt prepares the name of a snapshot that is not published.
 func (w *Worker) beginAttempt(ctx context.Context, store *s3segments.Store, cluster, name string) error {

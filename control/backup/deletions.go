@@ -9,6 +9,8 @@ import (
 	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/redoubtdb/redoubt/internal/etcd/etcdkeys"
 )
 
 // Object storage knows nothing of who is elected, and a control plane may stand still for
@@ -31,7 +33,7 @@ import (
 // A note is left only by those that were replaced, or died, in the middle. Taken on trust
 // is that a service does not carry out a request after its sender has given it up and a
 // second one for the same objects has been answered.
-const deletions = "/redoubt-control/deletions/" // <cluster>/<what>/<create revision of the elected one's key>
+const deletions = etcdkeys.ControlDeletions // <cluster>/<what>/<create revision of the elected one's key>
 
 // strayLife is how long a signed request may have an effect: its date may be 15 minutes
 // ahead of the service's clock when it is made, and 15 minutes behind when it arrives.

@@ -15,6 +15,7 @@ import (
 	"github.com/redoubtdb/redoubt/control/reconcile"
 	"github.com/redoubtdb/redoubt/internal/base/diskspace"
 	"github.com/redoubtdb/redoubt/internal/base/progress"
+	"github.com/redoubtdb/redoubt/internal/etcd/etcdkeys"
 	"github.com/redoubtdb/redoubt/internal/storage/bucketkeys"
 	"github.com/redoubtdb/redoubt/s3segments"
 )
@@ -165,13 +166,13 @@ func deleteObjects(ctx context.Context, store *s3segments.Store, objects []s3seg
 // way. Leases of leaders end first: a primary whose key is only deleted goes on answering
 // reads. They are read under the fence, or they might be those of another cluster.
 func (w *Worker) purgeKeys(ctx context.Context, cluster string) error {
-	base := "/redoubt/" + cluster + "/"
-	resp, err := w.fenced(ctx, clientv3.OpGet(base+"shards/", clientv3.WithPrefix(), clientv3.WithKeysOnly()))
+	base := etcdkeys.Cluster(cluster)
+	resp, err := w.fenced(ctx, clientv3.OpGet(base+etcdkeys.Shards, clientv3.WithPrefix(), clientv3.WithKeysOnly()))
 	if err != nil {
 		return fmt.Errorf("purge %s: %w", cluster, err)
 	}
 	for _, kv := range resp.Responses[0].GetResponseRange().Kvs {
-		if strings.HasSuffix(string(kv.Key), "/leader") && kv.Lease != 0 {
+		if strings.HasSuffix(string(kv.Key), "/"+etcdkeys.ShardLeader) && kv.Lease != 0 {
 			if _, err := w.cfg.Etcd.Revoke(ctx, clientv3.LeaseID(kv.Lease)); err != nil {
 				return fmt.Errorf("purge %s: end its primary's term: %w", cluster, err)
 			}
@@ -185,7 +186,7 @@ func (w *Worker) purgeKeys(ctx context.Context, cluster string) error {
 		return fmt.Errorf("purge %s: %w", cluster, err)
 	}
 	// An export's promoted targets outlive the cluster, and one that is restored under its name must not erase them.
-	promoted := base + "export"
+	promoted := base + etcdkeys.Export
 	before := clientv3.OpDelete(base, clientv3.WithRange(promoted))
 	after := clientv3.OpDelete(promoted+"\x00", clientv3.WithRange(clientv3.GetPrefixRangeEnd(base)))
 	if _, err := w.fenced(ctx, before, after, clientv3.OpDelete(noted, clientv3.WithPrefix())); err != nil {

@@ -28,10 +28,11 @@ import (
 	"github.com/redoubtdb/redoubt/internal/base/wallclock"
 	"github.com/redoubtdb/redoubt/internal/control/keywrap"
 	"github.com/redoubtdb/redoubt/internal/crypto/pki"
+	"github.com/redoubtdb/redoubt/internal/etcd/etcdkeys"
 )
 
 const (
-	prefix = "/redoubt-control/ca/"
+	prefix = etcdkeys.ControlCAs
 	// minVersion of TLS that nodes take.
 	minVersion = "1.2"
 )

@@ -1,16 +1,17 @@
 package fleet
 
-// Keys in etcd; see package control.
-const (
-	root           = "/redoubt-control/"
-	hostsPrefix    = root + "hosts/"
-	drainingPrefix = root + "draining/"
-	unfitPrefix    = root + "unfit/"
-	assignedPrefix = root + "assigned/"
-	statusPrefix   = root + "status/"
+import "github.com/redoubtdb/redoubt/internal/etcd/etcdkeys"
 
-	endpointsPrefix = root + "endpoints/"
-	preflightPrefix = root + "preflight/"
+// Keys in etcd; see package etcdkeys.
+const (
+	hostsPrefix    = etcdkeys.ControlHosts
+	drainingPrefix = etcdkeys.ControlDraining
+	unfitPrefix    = etcdkeys.ControlUnfit
+	assignedPrefix = etcdkeys.ControlAssigned
+	statusPrefix   = etcdkeys.ControlStatus
+
+	endpointsPrefix = etcdkeys.ControlEndpoints
+	preflightPrefix = etcdkeys.ControlPreflight
 )
 
 func hostKey(host string) string           { return hostsPrefix + host }

@@ -12,6 +12,7 @@ import (
 	"github.com/redoubtdb/redoubt/control/fleet"
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/etcd/etcdauth"
+	"github.com/redoubtdb/redoubt/internal/etcd/etcdkeys"
 	"github.com/redoubtdb/redoubt/internal/etcd/etcdset"
 )
 
@@ -76,7 +77,7 @@ func (p *Plane) etcdClients(ctx context.Context) (c etcdClients, err error) {
 		return c, err
 	}
 	// Clusters are found by their keys: there may be some that no control plane runs.
-	const root = "/redoubt/"
+	const root = etcdkeys.Clusters
 	for from := root; ; {
 		first, err := etcd.Get(ctx, from, clientv3.WithRange(clientv3.GetPrefixRangeEnd(root)), clientv3.WithKeysOnly(), clientv3.WithLimit(1))
 		if err != nil {

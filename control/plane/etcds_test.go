@@ -16,6 +16,7 @@ import (
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/crypto/tlsfiles"
 	"github.com/redoubtdb/redoubt/internal/etcd/etcdauth"
+	"github.com/redoubtdb/redoubt/internal/etcd/etcdkeys"
 	"github.com/redoubtdb/redoubt/internal/etcd/etcdpick"
 	"github.com/redoubtdb/redoubt/internal/etcd/etcdset"
 	"github.com/redoubtdb/redoubt/internal/test/stores"
@@ -76,7 +77,7 @@ func TestAdditionalEtcdIsSecuredAndCompacted(t *testing.T) {
 	}
 
 	must(etcdauth.RevokeHost(ctx, control, "a"), etcdauth.RevokeCluster(ctx, control, shop))
-	fails("the host is revoked", as(etcdauth.Host("a"), second), rpctypes.ErrPermissionDenied, etcdset.Prefix)
+	fails("the host is revoked", as(etcdauth.Host("a"), second), rpctypes.ErrPermissionDenied, etcdkeys.Etcds)
 	for _, user := range []string{shop.User(), etcdauth.Relay} {
 		fails("the cluster is revoked", as(user, second), rpctypes.ErrPermissionDenied, "/redoubt/shop/nodes/n")
 	}

@@ -10,6 +10,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
+	"github.com/redoubtdb/redoubt/internal/etcd/etcdkeys"
 )
 
 // EtcdShards is Shards in etcd.
@@ -73,7 +74,7 @@ func (s EtcdShards) Watch(ctx context.Context, cluster string, changed func()) e
 }
 
 // projected are the parts of a cluster's keys that Project owns.
-var projected = []string{"users/", "acls/", "parameters/"}
+var projected = []string{etcdkeys.Users, etcdkeys.ACLs, etcdkeys.Parameters}
 
 // maxOps is how many operations one transaction may have; etcd takes 128 unless it is
 // set.
@@ -82,7 +83,7 @@ const maxOps = 100
 // Project writes what differs, and deletes what is not named. Users are written before
 // others are deleted.
 func (s EtcdShards) Project(ctx context.Context, cluster string, keys map[string]string) error {
-	base := "/redoubt/" + cluster + "/"
+	base := etcdkeys.Cluster(cluster)
 	have, err := s.readProjected(ctx, cluster)
 	if err != nil {
 		return err
@@ -97,7 +98,7 @@ func (s EtcdShards) Project(ctx context.Context, cluster string, keys map[string
 
 // readProjected returns the keys that Project owns.
 func (s EtcdShards) readProjected(ctx context.Context, cluster string) (map[string]string, error) {
-	base := "/redoubt/" + cluster + "/"
+	base := etcdkeys.Cluster(cluster)
 	var gets []clientv3.Op
 	for _, p := range projected {
 		gets = append(gets, clientv3.OpGet(base+p, clientv3.WithPrefix()))

@@ -7,6 +7,8 @@ import (
 	"fmt"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/redoubtdb/redoubt/internal/etcd/etcdkeys"
 )
 
 const inheritanceVersion = 1
@@ -17,7 +19,7 @@ type storedInheritance struct {
 	Inheritance
 }
 
-func inheritanceKey(cluster string) string { return "/redoubt/" + cluster + "/inherited" }
+func inheritanceKey(cluster string) string { return etcdkeys.Cluster(cluster) + etcdkeys.Inherited }
 
 var errRoleChanged = errors.New("the cluster's role between the regions, or what it inherits, has just changed")
 

@@ -13,13 +13,14 @@ import (
 	"go.etcd.io/etcd/client/v3/concurrency"
 
 	"github.com/redoubtdb/redoubt/internal/base/child"
+	"github.com/redoubtdb/redoubt/internal/etcd/etcdkeys"
 )
 
 // electionKey is what elected control planes have a key below.
-const electionKey = "/redoubt-control/leader"
+const electionKey = etcdkeys.ControlElection
 
 // restorers has a key, on the same lease, for each control plane in the election. Its value is a list of words.
-const restorers = "/redoubt-control/restorers/"
+const restorers = etcdkeys.ControlRestorers
 
 // Words in the value of such a key.
 const (
@@ -37,7 +38,7 @@ func TooOldToEncryptRestores(ctx context.Context, cli *clientv3.Client) (ids []s
 
 // candidatesWithout names the control planes in the election that do not announce a word.
 func candidatesWithout(ctx context.Context, cli *clientv3.Client, word string) (ids []string, err error) {
-	resp, err := cli.Txn(ctx).Then(clientv3.OpGet(restorers, clientv3.WithPrefix()), clientv3.OpGet(electionKey+"/", clientv3.WithPrefix())).Commit()
+	resp, err := cli.Txn(ctx).Then(clientv3.OpGet(restorers, clientv3.WithPrefix()), clientv3.OpGet(etcdkeys.ControlCandidates, clientv3.WithPrefix())).Commit()
 	if err != nil {
 		return nil, fmt.Errorf("list leader candidates: %w", err)
 	}

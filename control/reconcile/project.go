@@ -8,6 +8,7 @@ import (
 
 	"github.com/redoubtdb/redoubt/control/spec"
 	"github.com/redoubtdb/redoubt/internal/crypto/idtoken"
+	"github.com/redoubtdb/redoubt/internal/etcd/etcdkeys"
 	"github.com/redoubtdb/redoubt/internal/etcd/userrules"
 )
 
@@ -25,17 +26,17 @@ func project(a Access, parameters map[string]string) map[string]string {
 	names := []string{}
 	for _, u := range a.Users {
 		names = append(names, u.Name)
-		keys["users/"+u.Name] = encode(publishedUser(u, a.Issuers))
+		keys[etcdkeys.Users+u.Name] = encode(publishedUser(u, a.Issuers))
 	}
-	if _, ok := keys["users/"+spec.DefaultUser]; !ok {
-		keys["users/"+spec.DefaultUser] = encode(map[string]string{"rules": userrules.ForAlias(a.DefaultUser)})
+	if _, ok := keys[etcdkeys.Users+spec.DefaultUser]; !ok {
+		keys[etcdkeys.Users+spec.DefaultUser] = encode(map[string]string{"rules": userrules.ForAlias(a.DefaultUser)})
 	}
 	slices.Sort(names)
 	if a.ACL.Name != "" {
-		keys["acls/"+a.ACL.Name] = encode(map[string][]string{"user_names": names})
+		keys[etcdkeys.ACLs+a.ACL.Name] = encode(map[string][]string{"user_names": names})
 	}
 	for name, v := range parameters {
-		keys["parameters/"+name] = encode(map[string]string{"value": v})
+		keys[etcdkeys.Parameters+name] = encode(map[string]string{"value": v})
 	}
 	return keys
 }

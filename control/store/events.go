@@ -10,6 +10,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/redoubtdb/redoubt/control/wire"
+	"github.com/redoubtdb/redoubt/internal/etcd/etcdkeys"
 )
 
 // Events are what happened, for people. They are bounded in number: the oldest go.
@@ -18,7 +19,7 @@ type Events struct {
 	keep int
 }
 
-func (e *Events) prefix() string       { return root + "events/" }
+func (e *Events) prefix() string       { return etcdkeys.ControlEvents }
 func (e *Events) key(id string) string { return e.prefix() + id }
 
 // Add notes something; id and time are set here.

@@ -8,9 +8,10 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/redoubtdb/redoubt/control/spec"
+	"github.com/redoubtdb/redoubt/internal/etcd/etcdkeys"
 )
 
-const foundingKey = root + "founding"
+const foundingKey = etcdkeys.ControlFounding
 
 // Founding records the defaults that an installation began with, so that no upgrade changes them. It is zero if a
 // release without this record has founded the installation, or `redoubt server`, which keeps its own.
@@ -25,7 +26,7 @@ func (f Founding) Recorded() bool { return f.DefaultsVersion != 0 }
 // then has. Call it before Open, whose built-in user is the evidence of an earlier run.
 func Found(ctx context.Context, etcd clientv3.KV) (Founding, error) {
 	newest := Founding{DefaultsVersion: spec.NewestDefaults}
-	_, err := etcd.Txn(ctx).If(absent(foundingKey), absent(root+"users/").WithPrefix()).Then(put(foundingKey, newest)).Commit()
+	_, err := etcd.Txn(ctx).If(absent(foundingKey), absent(etcdkeys.ControlUsers).WithPrefix()).Then(put(foundingKey, newest)).Commit()
 	if err != nil {
 		return Founding{}, fmt.Errorf("record the installation's defaults: %w", err)
 	}

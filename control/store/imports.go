@@ -10,11 +10,12 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/redoubtdb/redoubt/control/wire"
+	"github.com/redoubtdb/redoubt/internal/etcd/etcdkeys"
 )
 
 // ImportsPrefix has each cluster's import. It is no part of the cluster's resource, which an older
 // control plane would write back without it.
-const ImportsPrefix = root + "imports/"
+const ImportsPrefix = etcdkeys.ControlImports
 
 // Import is a cluster's import from running servers, as it is kept.
 type Import struct {

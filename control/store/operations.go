@@ -11,6 +11,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/redoubtdb/redoubt/control/wire"
+	"github.com/redoubtdb/redoubt/internal/etcd/etcdkeys"
 )
 
 // Operations are the carrying out of changes.
@@ -24,7 +25,7 @@ const operations = "operations"
 // maxTrimmed is how many keys one transaction deletes; etcd takes 128.
 const maxTrimmed = 100
 
-func (o *Operations) prefix() string       { return root + operations + "/" }
+func (o *Operations) prefix() string       { return etcdkeys.ControlOperations }
 func (o *Operations) key(id string) string { return o.prefix() + id }
 
 // kept is an operation as it was read.

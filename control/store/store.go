@@ -11,10 +11,11 @@ import (
 
 	"github.com/redoubtdb/redoubt/control/spec"
 	"github.com/redoubtdb/redoubt/control/wire"
+	"github.com/redoubtdb/redoubt/internal/etcd/etcdkeys"
 	"github.com/redoubtdb/redoubt/internal/etcd/etcdlist"
 )
 
-const root = "/redoubt-control/"
+const root = etcdkeys.Control
 
 // Options of a Store. The zero value is fit for use.
 type Options struct {

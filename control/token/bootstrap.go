@@ -9,11 +9,12 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/redoubtdb/redoubt/control/wire"
+	"github.com/redoubtdb/redoubt/internal/etcd/etcdkeys"
 )
 
 // unannounced has a note of each token that was made past the API, until a control plane
 // has it in its audit log. The note outlives its token.
-const unannounced = "/redoubt-control/unannounced-tokens/"
+const unannounced = etcdkeys.ControlUnannouncedTokens
 
 // Bootstrapped is a token that was made in etcd directly.
 type Bootstrapped struct {

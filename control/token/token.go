@@ -28,9 +28,10 @@ import (
 	"github.com/redoubtdb/redoubt/control/wire"
 	"github.com/redoubtdb/redoubt/internal/base/printable"
 	"github.com/redoubtdb/redoubt/internal/crypto/idtoken"
+	"github.com/redoubtdb/redoubt/internal/etcd/etcdkeys"
 )
 
-const prefix = "/redoubt-control/tokens/"
+const prefix = etcdkeys.ControlTokens
 
 const maxDescription = 255
 

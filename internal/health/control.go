@@ -7,12 +7,13 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/redoubtdb/redoubt/internal/etcd/etcdkeys"
 	"github.com/redoubtdb/redoubt/internal/telemetry/condition"
 )
 
 // The keys in which the elected control plane records what only it checks. Each is absent while nothing is wrong.
 const (
-	findingsPrefix = "/redoubt-control/findings/"
+	findingsPrefix = etcdkeys.ControlFindings
 	// HaltedKey says why it does not act.
 	HaltedKey = findingsPrefix + "halted"
 	// DifferingKey has the names of the etcd clusters whose members have different data, separated by spaces.

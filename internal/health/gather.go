@@ -18,6 +18,7 @@ import (
 	"github.com/redoubtdb/redoubt/internal/base/backoff"
 	"github.com/redoubtdb/redoubt/internal/control/issuerkeys"
 	"github.com/redoubtdb/redoubt/internal/crypto/pki"
+	"github.com/redoubtdb/redoubt/internal/etcd/etcdkeys"
 	"github.com/redoubtdb/redoubt/internal/history/clusterlog"
 	"github.com/redoubtdb/redoubt/internal/history/scrub"
 	"github.com/redoubtdb/redoubt/internal/jobs/admin"
@@ -36,7 +37,7 @@ const (
 	handoverTime = 2 * time.Second
 	handoverPoll = 250 * time.Millisecond
 	// candidatesPrefix has a key for each running control plane, of which the oldest is elected.
-	candidatesPrefix = "/redoubt-control/leader/"
+	candidatesPrefix = etcdkeys.ControlCandidates
 )
 
 // Gather reads the facts of the managed clusters, or only of the one that is named. observerOf is not called

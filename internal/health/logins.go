@@ -11,6 +11,7 @@ import (
 
 	"github.com/redoubtdb/redoubt/control/spec"
 	"github.com/redoubtdb/redoubt/control/store"
+	"github.com/redoubtdb/redoubt/internal/etcd/etcdkeys"
 	"github.com/redoubtdb/redoubt/internal/etcd/userrules"
 	"github.com/redoubtdb/redoubt/internal/telemetry/condition"
 )
@@ -49,8 +50,8 @@ func readACLs(ctx context.Context, resources *store.Store) (map[string]aclFacts,
 
 // ReadUsers returns the managed users that a cluster's nodes have.
 func ReadUsers(ctx context.Context, etcd clientv3.KV, cluster string) (userrules.Users, error) {
-	prefix := "/redoubt/" + cluster + "/"
-	resp, err := etcd.Get(ctx, prefix+"users/", clientv3.WithPrefix())
+	prefix := etcdkeys.Cluster(cluster)
+	resp, err := etcd.Get(ctx, prefix+etcdkeys.Users, clientv3.WithPrefix())
 	if err != nil {
 		return nil, err
 	}

@@ -11,14 +11,15 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/redoubtdb/redoubt/control/wire"
+	"github.com/redoubtdb/redoubt/internal/etcd/etcdkeys"
 )
 
 const (
 	// MaxAge is the age above which a result or a measurement says nothing about the present.
 	MaxAge = 30 * time.Second
 
-	serversPrefix = "/redoubt-server/"
-	publishedKey  = serversPrefix + "health"
+	serversPrefix = etcdkeys.Server
+	publishedKey  = etcdkeys.ServerHealth
 )
 
 // Current reports whether a result is recent enough to be shown.

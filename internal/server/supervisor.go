@@ -19,6 +19,7 @@ import (
 	"github.com/redoubtdb/redoubt/control/wire"
 	"github.com/redoubtdb/redoubt/internal/base/wallclock"
 	"github.com/redoubtdb/redoubt/internal/crypto/pki"
+	"github.com/redoubtdb/redoubt/internal/etcd/etcdkeys"
 	"github.com/redoubtdb/redoubt/internal/etcd/etcdwatch"
 	"github.com/redoubtdb/redoubt/internal/health/probe"
 	"github.com/redoubtdb/redoubt/internal/server/checkup"
@@ -27,7 +28,6 @@ import (
 	"github.com/redoubtdb/redoubt/internal/server/etcdstate"
 	"github.com/redoubtdb/redoubt/internal/server/founding"
 	"github.com/redoubtdb/redoubt/internal/server/home"
-	"github.com/redoubtdb/redoubt/internal/server/login"
 	"github.com/redoubtdb/redoubt/internal/server/member"
 	"github.com/redoubtdb/redoubt/internal/server/mover"
 	"github.com/redoubtdb/redoubt/internal/server/notify"
@@ -185,7 +185,7 @@ func (s *supervisor) run(ctx context.Context) error {
 
 	var background sync.WaitGroup
 	s.startLoops(ctx, &background)
-	s.services.tokens = etcdwatch.NewFlag(ctx, s.etcd, login.TokensPrefix)
+	s.services.tokens = etcdwatch.NewFlag(ctx, s.etcd, etcdkeys.ControlTokens)
 	defer s.services.tokens.Close()
 	s.checkLoop(ctx)
 

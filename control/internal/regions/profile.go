@@ -13,6 +13,7 @@ import (
 	"github.com/redoubtdb/redoubt/internal/bucket/rolling"
 	"github.com/redoubtdb/redoubt/internal/crypto/keyring"
 	"github.com/redoubtdb/redoubt/internal/crypto/pki"
+	"github.com/redoubtdb/redoubt/internal/etcd/etcdkeys"
 	"github.com/redoubtdb/redoubt/internal/history/clusterlog"
 	"github.com/redoubtdb/redoubt/internal/region/pairing"
 	"github.com/redoubtdb/redoubt/internal/region/pairing/pairstore"
@@ -40,7 +41,7 @@ type profile struct {
 }
 
 // peerCAKey has the other region's CA in etcd.
-func peerCAKey(cluster string) string { return "/redoubt/" + cluster + "/peer-ca" }
+func peerCAKey(cluster string) string { return etcdkeys.Cluster(cluster) + etcdkeys.PeerCA }
 
 func (s *Service) peerCA(ctx context.Context, cluster string) (string, error) {
 	resp, err := s.Etcd.Get(ctx, peerCAKey(cluster))

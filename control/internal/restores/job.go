@@ -10,10 +10,11 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/redoubtdb/redoubt/control/wire"
+	"github.com/redoubtdb/redoubt/internal/etcd/etcdkeys"
 	"github.com/redoubtdb/redoubt/internal/jobs/restore"
 )
 
-const prefix = "/redoubt-control/restores/"
+const prefix = etcdkeys.ControlRestores
 
 // job is the latest restore that was requested for a cluster.
 type job struct {

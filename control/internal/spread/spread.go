@@ -25,12 +25,13 @@ import (
 
 	"github.com/redoubtdb/redoubt/control/reconcile"
 	"github.com/redoubtdb/redoubt/internal/base/wallclock"
+	"github.com/redoubtdb/redoubt/internal/etcd/etcdkeys"
 )
 
 const (
-	tasksPrefix  = "/redoubt-control/tasks/"
-	claimsPrefix = "/redoubt-control/claims/"
-	lastKey      = "/redoubt-control/last-task"
+	tasksPrefix  = etcdkeys.ControlTasks
+	claimsPrefix = etcdkeys.ControlClaims
+	lastKey      = etcdkeys.ControlLastTask
 
 	// slots is how many tasks a machine runs at a time.
 	slots          = 2

@@ -15,6 +15,7 @@ import (
 	"github.com/redoubtdb/redoubt/control/store"
 	"github.com/redoubtdb/redoubt/control/wire"
 	"github.com/redoubtdb/redoubt/internal/crypto/masterkey"
+	"github.com/redoubtdb/redoubt/internal/etcd/etcdkeys"
 	"github.com/redoubtdb/redoubt/internal/test/keytest"
 	"github.com/redoubtdb/redoubt/internal/test/stores"
 	"github.com/redoubtdb/redoubt/s3segments"
@@ -141,8 +142,8 @@ func (s *site) addCluster(name string, created time.Time) {
 	s.put(controlPrefix+"acls/app", stamped(longAgo))
 	s.put(usersPrefix+"app", stamped(longAgo))
 	s.put(assignedPrefix+"h1/"+name+"-1", fmt.Sprintf(`{"cluster":%q,"node":"%[1]s-1","goal":"run","generation":1,"etcd":{}}`, name))
-	s.put(clusterPrefix(name)+"users/app", `{"rules":"on"}`)
-	s.put(clusterPrefix(name)+"shards/0000/sealed", "{}")
+	s.put(etcdkeys.Cluster(name)+"users/app", `{"rules":"on"}`)
+	s.put(etcdkeys.Cluster(name)+"shards/0000/sealed", "{}")
 }
 
 func (s *site) mustSave() {

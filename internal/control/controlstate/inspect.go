@@ -11,6 +11,7 @@ import (
 	"github.com/redoubtdb/redoubt/control/store"
 	"github.com/redoubtdb/redoubt/control/wire"
 	"github.com/redoubtdb/redoubt/etcdfence"
+	"github.com/redoubtdb/redoubt/internal/etcd/etcdkeys"
 	"github.com/redoubtdb/redoubt/internal/etcd/etcdset"
 	"github.com/redoubtdb/redoubt/internal/storage/level"
 )
@@ -120,7 +121,7 @@ func (s survey) report() (*Report, error) {
 		Condition: s.condition(), Generation: s.newest.Generation, Saved: s.newest.Saved, origin: s.origin(),
 		Users: len(keys.names(usersPrefix)), Tokens: len(keys.names(tokensPrefix)), Snapshots: len(keys.names(snapshotsPrefix)),
 	}
-	for _, name := range keys.names(etcdset.Prefix) {
+	for _, name := range keys.names(etcdkeys.Etcds) {
 		if name != etcdset.Main {
 			r.Etcds = append(r.Etcds, name)
 		}
@@ -131,7 +132,7 @@ func (s survey) report() (*Report, error) {
 	}
 	for _, c := range clusters {
 		one := Cluster{Name: c.Spec.Name, Spec: c.Spec, EncryptionKeys: c.status.EncryptionKeys, Served: c.status.ObservedVersion > 0, Deleting: c.Deleting != nil}
-		if value := keys[clusterPrefix(one.Name)+topologyKey]; value != nil {
+		if value := keys[etcdkeys.Cluster(one.Name)+topologyKey]; value != nil {
 			if err := json.Unmarshal(value, &one.Topology); err != nil {
 				return nil, fmt.Errorf("the topology of cluster %s: %w", one.Name, err)
 			}

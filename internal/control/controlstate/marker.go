@@ -8,10 +8,12 @@ import (
 	"slices"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/redoubtdb/redoubt/internal/etcd/etcdkeys"
 )
 
 const (
-	markerKey = controlPrefix + "state"
+	markerKey = etcdkeys.ControlState
 	// maxIDs bounds the marker while uploads keep failing.
 	maxIDs = 1000
 	// Bounds of one transaction, below etcd's default limits.

@@ -9,7 +9,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/redoubtdb/redoubt/control/wire"
-	"github.com/redoubtdb/redoubt/internal/etcd/etcdset"
+	"github.com/redoubtdb/redoubt/internal/etcd/etcdkeys"
 )
 
 // wanted returns the copied keys as Restore leaves them.
@@ -27,14 +27,14 @@ func (s survey) wanted() (values, error) {
 		return nil, err
 	}
 	for _, c := range clusters {
-		leave(clusterPrefix(c.Spec.Name) + topologyKey)
+		leave(etcdkeys.Cluster(c.Spec.Name) + topologyKey)
 		if !usersPublished(c, s.saved.Keys) {
-			want.drop(clusterPrefix(c.Spec.Name) + "users/") // the reconciler publishes them again
+			want.drop(etcdkeys.Cluster(c.Spec.Name) + etcdkeys.Users) // the reconciler publishes them again
 		}
 	}
 	dropped, err := s.dropped()
 	for _, c := range dropped {
-		want.add(s.live.Keys, clusterPrefix(c.Spec.Name)+topologyKey) // it goes with the cluster's log, if that does
+		want.add(s.live.Keys, etcdkeys.Cluster(c.Spec.Name)+topologyKey) // it goes with the cluster's log, if that does
 	}
 	for id, token := range s.live.Keys.under(tokensPrefix) {
 		if timesOf(token).Created.After(s.newest.Saved) { // the copy cannot have revoked it
@@ -43,7 +43,7 @@ func (s survey) wanted() (values, error) {
 		}
 	}
 	if s.origin() == Lost {
-		want.add(s.live.Keys, etcdset.Prefix) // registered since the loss, perhaps at new addresses
+		want.add(s.live.Keys, etcdkeys.Etcds) // registered since the loss, perhaps at new addresses
 	}
 	return want, err
 }

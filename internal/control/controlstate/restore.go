@@ -14,6 +14,7 @@ import (
 	"github.com/redoubtdb/redoubt/control/store"
 	"github.com/redoubtdb/redoubt/internal/etcd/etcdauth"
 	"github.com/redoubtdb/redoubt/internal/etcd/etcderr"
+	"github.com/redoubtdb/redoubt/internal/etcd/etcdkeys"
 )
 
 // Restore halts the control planes, takes the copy over, and writes it to etcd, except for the nodes' assignments.
@@ -127,7 +128,7 @@ func (b *Backup) removeDeleted(ctx context.Context, s survey) error {
 		if c.status.DataOrigin == spec.DataFound {
 			continue // its deletion has kept the data
 		}
-		if _, err := s.marker.commit(ctx, b.etcd, clientv3.OpDelete(clusterPrefix(c.Spec.Name), clientv3.WithPrefix())); err != nil {
+		if _, err := s.marker.commit(ctx, b.etcd, clientv3.OpDelete(etcdkeys.Cluster(c.Spec.Name), clientv3.WithPrefix())); err != nil {
 			return err
 		}
 	}

@@ -12,7 +12,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/redoubtdb/redoubt/internal/etcd/etcdauth"
-	"github.com/redoubtdb/redoubt/internal/etcd/etcdset"
+	"github.com/redoubtdb/redoubt/internal/etcd/etcdkeys"
 )
 
 // failingKV fails every transaction after the first few.
@@ -36,7 +36,7 @@ func TestRecoveryResumesAfterEveryStep(t *testing.T) {
 	for i := range maxOps + 30 {
 		old.put(fmt.Sprint(tokensPrefix, i), stamped(longAgo))
 	}
-	for _, key := range []string{eventsPrefix + "1", etcdset.Prefix + "east", controlPrefix + "ca/shop", controlPrefix + "founding", "/redoubt/shop/parameters/timeout", "/redoubt/shop/export"} {
+	for _, key := range []string{eventsPrefix + "1", etcdkeys.Etcds + "east", controlPrefix + "ca/shop", controlPrefix + "founding", "/redoubt/shop/parameters/timeout", "/redoubt/shop/export"} {
 		old.put(key, "\xff"+key)
 	}
 	old.mustSave()
@@ -132,7 +132,7 @@ func TestRestoreKeepsWhatIsNewerThanTheCopy(t *testing.T) {
 		t.Errorf("without a copy: %v", err)
 	}
 	s.put(tokensPrefix+"a", stamped(longAgo))
-	s.put(etcdset.Prefix+"east", "old address")
+	s.put(etcdkeys.Etcds+"east", "old address")
 	s.mustSave()
 
 	other := s.empty()
@@ -152,8 +152,8 @@ func TestRestoreKeepsWhatIsNewerThanTheCopy(t *testing.T) {
 	}
 
 	fresh := s.empty()
-	fresh.put(etcdset.Prefix+"east", "new address")
-	if fresh.mustRecover(); fresh.get(etcdset.Prefix+"east") != "new address" {
+	fresh.put(etcdkeys.Etcds+"east", "new address")
+	if fresh.mustRecover(); fresh.get(etcdkeys.Etcds+"east") != "new address" {
 		t.Error("an etcd's new address was replaced")
 	}
 }

@@ -14,38 +14,36 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/redoubtdb/redoubt/internal/etcd/etcdauth"
-	"github.com/redoubtdb/redoubt/internal/etcd/etcdset"
+	"github.com/redoubtdb/redoubt/internal/etcd/etcdkeys"
 )
 
-// Keys in etcd; see packages control and etcdfence.
+// Keys in etcd; see package etcdkeys.
 const (
-	controlPrefix   = "/redoubt-control/"
-	assignedPrefix  = controlPrefix + "assigned/"
-	clustersPrefix  = controlPrefix + "clusters/"
-	eventsPrefix    = controlPrefix + "events/"
-	leaderPrefix    = controlPrefix + "leader/"
-	snapshotsPrefix = controlPrefix + "snapshots/"
-	tokensPrefix    = controlPrefix + "tokens/"
-	newTokensPrefix = controlPrefix + "unannounced-tokens/"
-	usersPrefix     = controlPrefix + "users/"
-	topologyKey     = "topology"
+	controlPrefix   = etcdkeys.Control
+	assignedPrefix  = etcdkeys.ControlAssigned
+	clustersPrefix  = etcdkeys.ControlClusters
+	eventsPrefix    = etcdkeys.ControlEvents
+	leaderPrefix    = etcdkeys.ControlCandidates
+	snapshotsPrefix = etcdkeys.ControlSnapshots
+	tokensPrefix    = etcdkeys.ControlTokens
+	newTokensPrefix = etcdkeys.ControlUnannouncedTokens
+	usersPrefix     = etcdkeys.ControlUsers
+	topologyKey     = etcdkeys.Topology
 )
 
 // The prefixes that are copied: of the installation, and below each managed cluster's prefix.
 var (
 	copied = []string{
-		assignedPrefix, clustersPrefix, snapshotsPrefix, tokensPrefix, newTokensPrefix, usersPrefix, etcdset.Prefix,
-		controlPrefix + "acls/", controlPrefix + "ca/", controlPrefix + "deletions/", controlPrefix + "draining/", controlPrefix + "endpoints/",
-		controlPrefix + "imports/", controlPrefix + "issuers/", controlPrefix + "operations/", controlPrefix + "parameter-groups/", controlPrefix + "restores/",
-		controlPrefix + "founding",
+		assignedPrefix, clustersPrefix, snapshotsPrefix, tokensPrefix, newTokensPrefix, usersPrefix, etcdkeys.Etcds,
+		etcdkeys.ControlACLs, etcdkeys.ControlCAs, etcdkeys.ControlDeletions, etcdkeys.ControlDraining, etcdkeys.ControlEndpoints,
+		etcdkeys.ControlImports, etcdkeys.ControlIssuers, etcdkeys.ControlOperations, etcdkeys.ControlParameterGroups, etcdkeys.ControlRestores,
+		etcdkeys.ControlFounding,
 	}
-	copiedOfCluster = []string{"acls/", "creating/", "export", "inherited", "parameters/", "users/", topologyKey}
+	copiedOfCluster = []string{etcdkeys.ACLs, etcdkeys.Creating, etcdkeys.Export, etcdkeys.Inherited, etcdkeys.Parameters, etcdkeys.Users, topologyKey}
 )
 
 // maxEvents is how many of the newest events are copied.
 const maxEvents = 1000
-
-func clusterPrefix(name string) string { return "/redoubt/" + name + "/" }
 
 // values are etcd's, by key.
 type values map[string][]byte
@@ -121,7 +119,7 @@ func readKeys(ctx context.Context, etcd clientv3.KV) (values, error) {
 	var prefixes []string
 	for _, name := range v.names(clustersPrefix) {
 		for _, p := range copiedOfCluster {
-			prefixes = append(prefixes, clusterPrefix(name)+p)
+			prefixes = append(prefixes, etcdkeys.Cluster(name)+p)
 		}
 	}
 	for part := range slices.Chunk(prefixes, maxOps) {

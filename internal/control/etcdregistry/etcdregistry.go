@@ -15,6 +15,7 @@ import (
 
 	"github.com/redoubtdb/redoubt/control/wire"
 	"github.com/redoubtdb/redoubt/etcdfence"
+	"github.com/redoubtdb/redoubt/internal/etcd/etcdkeys"
 	"github.com/redoubtdb/redoubt/internal/etcd/etcdmember"
 	"github.com/redoubtdb/redoubt/internal/etcd/etcdset"
 	"github.com/redoubtdb/redoubt/internal/jobs/admin"
@@ -66,7 +67,7 @@ func (r Registry) DrainEtcd(ctx context.Context, name string, drain bool) (*wire
 
 // RemoveEtcd unregisters an etcd cluster that has no shards.
 func (r Registry) RemoveEtcd(ctx context.Context, name string) error {
-	if _, down := admin.ProbeEtcd(ctx, r.Main, name, etcdset.Prefix); down == nil || name == etcdset.Main {
+	if _, down := admin.ProbeEtcd(ctx, r.Main, name, etcdkeys.Etcds); down == nil || name == etcdset.Main {
 		return etcdfence.RemoveEtcd(ctx, r.Main, name)
 	}
 	soon, cancel := context.WithTimeout(ctx, briefWait)
@@ -102,7 +103,7 @@ func (r Registry) describe(ctx context.Context, etcds ...etcdset.Etcd) ([]wire.E
 }
 
 func (r Registry) checkHealth(ctx context.Context, name string) error {
-	etcd, err := admin.ProbeEtcd(ctx, r.Main, name, etcdset.Prefix)
+	etcd, err := admin.ProbeEtcd(ctx, r.Main, name, etcdkeys.Etcds)
 	if err != nil {
 		return err
 	}

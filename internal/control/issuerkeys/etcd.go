@@ -14,17 +14,18 @@ import (
 
 	"github.com/redoubtdb/redoubt/control/store"
 	"github.com/redoubtdb/redoubt/internal/crypto/idtoken"
+	"github.com/redoubtdb/redoubt/internal/etcd/etcdkeys"
 )
 
 const (
-	recordsPrefix  = "/redoubt-control/issuer-keys/"
-	issuersPrefix  = "/redoubt-control/issuers/"
-	clustersPrefix = "/redoubt-control/clusters/"
+	recordsPrefix  = etcdkeys.ControlIssuerKeys
+	issuersPrefix  = etcdkeys.ControlIssuers
+	clustersPrefix = etcdkeys.ControlClusters
 )
 
-func usersPrefix(cluster string) string    { return "/redoubt/" + cluster + "/users/" }
-func copiesPrefix(cluster string) string   { return "/redoubt/" + cluster + "/issuer-keys/" }
-func requestsPrefix(cluster string) string { return "/redoubt/" + cluster + "/key-requests/" }
+func usersPrefix(cluster string) string    { return etcdkeys.Cluster(cluster) + etcdkeys.Users }
+func copiesPrefix(cluster string) string   { return etcdkeys.Cluster(cluster) + etcdkeys.IssuerKeys }
+func requestsPrefix(cluster string) string { return etcdkeys.Cluster(cluster) + etcdkeys.KeyRequests }
 
 var errDeposed = errors.New("this control plane is no longer the leader")
 

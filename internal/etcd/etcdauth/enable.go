@@ -9,6 +9,8 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"google.golang.org/grpc/metadata"
+
+	"github.com/redoubtdb/redoubt/internal/etcd/etcdkeys"
 )
 
 // ErrNamesIgnored: etcd takes no user from a certificate, so auth locks everybody out.
@@ -35,7 +37,7 @@ func Enable(ctx context.Context, etcd *clientv3.Client) (err error) {
 		return fmt.Errorf("switch etcd's auth on: %w", err)
 	}
 	for range etcd.Endpoints() { // members are asked in turn
-		if _, err = etcd.Get(ctx, controlPrefix); err != nil {
+		if _, err = etcd.Get(ctx, etcdkeys.Control); err != nil {
 			break
 		}
 	}

@@ -16,12 +16,13 @@
 package etcdauth
 
 import (
-	"fmt"
 	"strconv"
 	"strings"
 	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/redoubtdb/redoubt/internal/etcd/etcdkeys"
 )
 
 // Names of users. Each but Control has a role of the same name.
@@ -54,9 +55,7 @@ func (c Cluster) User() string {
 	return anyNode + ":" + c.Name + ":" + strconv.FormatInt(c.Created.UnixMilli(), 36)
 }
 
-func (c Cluster) prefix() string { return "/redoubt/" + c.Name + "/" }
-
-const controlPrefix = "/redoubt-control/"
+func (c Cluster) prefix() string { return etcdkeys.Cluster(c.Name) }
 
 // right is to one key, or to all below one that ends with a slash.
 type right struct {
@@ -81,17 +80,17 @@ func hostRights(id string) []right {
 		folder += "/"
 	}
 	return []right{
-		writes(controlPrefix + "hosts/" + id), reads(controlPrefix + "assigned/" + folder), writes(controlPrefix + "status/" + folder),
-		writes(controlPrefix + "preflight/" + folder),
+		writes(etcdkeys.ControlHosts + id), reads(etcdkeys.ControlAssigned + folder), writes(etcdkeys.ControlStatus + folder),
+		writes(etcdkeys.ControlPreflight + folder),
 	}
 }
 
 // relayRights are what it takes to lead clients to a cluster: neither its log nor its users.
 func (c Cluster) relayRights() []right {
-	all := []right{reads(c.prefix() + "nodes/"), reads(c.prefix() + "placement/"), writes(c.prefix() + "relays/")}
+	all := []right{reads(c.prefix() + etcdkeys.Nodes), reads(c.prefix() + etcdkeys.Placement), writes(c.prefix() + etcdkeys.Relays)}
 	for i := range c.Shards {
-		for _, key := range []string{"leader", "renewed", "sealed"} {
-			all = append(all, reads(fmt.Sprintf("%sshards/%04d/%s", c.prefix(), i, key)))
+		for _, key := range []string{etcdkeys.ShardLeader, etcdkeys.ShardRenewed, etcdkeys.ShardSealed} {
+			all = append(all, reads(etcdkeys.Shard(c.Name, i)+key))
 		}
 	}
 	return all

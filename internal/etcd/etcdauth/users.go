@@ -11,14 +11,14 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
-	"github.com/redoubtdb/redoubt/internal/etcd/etcdset"
+	"github.com/redoubtdb/redoubt/internal/etcd/etcdkeys"
 )
 
 // Prepare makes the users that are there whatever hosts and clusters there are, and updates the rights of hosts.
 func Prepare(ctx context.Context, etcd clientv3.Auth) error {
 	if err := errors.Join(
 		role(ctx, etcd, Root),
-		role(ctx, etcd, Relay, reads(controlPrefix+"endpoints/"), reads(etcdset.Prefix)),
+		role(ctx, etcd, Relay, reads(etcdkeys.ControlEndpoints), reads(etcdkeys.Etcds)),
 		role(ctx, etcd, AnyHost, hostRights("")...),
 	); err != nil {
 		return err
@@ -59,7 +59,7 @@ func RevokeHost(ctx context.Context, etcd clientv3.Auth, id string) error {
 
 // AdmitCluster makes the user of a cluster's nodes, and lets relays find them.
 func AdmitCluster(ctx context.Context, etcd clientv3.Auth, c Cluster) error {
-	if err := errors.Join(role(ctx, etcd, c.User(), writes(c.prefix()), reads(etcdset.Prefix)), role(ctx, etcd, Relay, c.relayRights()...)); err != nil {
+	if err := errors.Join(role(ctx, etcd, c.User(), writes(c.prefix()), reads(etcdkeys.Etcds)), role(ctx, etcd, Relay, c.relayRights()...)); err != nil {
 		return err
 	}
 	return user(ctx, etcd, c.User(), c.User())

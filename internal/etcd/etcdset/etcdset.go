@@ -1,12 +1,10 @@
 // Package etcdset is the set of etcd clusters that hold the logs of one installation.
 //
 // Every process is configured with one etcd, called main. Main has the registry of the others, one key each under
-// Prefix. Enable attaches a pool to main's client, and Client returns the client of any registered etcd from it. So
-// code passes one client around, however many etcd clusters there are.
+// etcdkeys.Etcds. Enable attaches a pool to main's client, and Client returns the client of any registered etcd from it.
+// So code passes one client around, however many etcd clusters there are.
 //
 // All etcd clusters are reached with the same credentials. Requests are sent once, with the client's own retries.
-//
-// The key /redoubt-etcds/<name> holds the endpoints of an additional etcd cluster, as JSON.
 package etcdset
 
 import (
@@ -19,15 +17,15 @@ import (
 
 	"go.etcd.io/etcd/api/v3/mvccpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/redoubtdb/redoubt/internal/etcd/etcdkeys"
 )
 
 const (
 	// Main is the name of the etcd that processes are configured with.
 	Main = "main"
-	// Prefix begins the registry's keys. Main has a key only once it has been drained.
-	Prefix = "/redoubt-etcds/"
 	// probePrefix begins the short-lived keys by which Register recognizes an etcd.
-	probePrefix = Prefix + "."
+	probePrefix = etcdkeys.Etcds + "."
 )
 
 // The kinds of error that a caller can correct.
@@ -49,7 +47,7 @@ type Etcd struct {
 
 // Unchanged is a condition, for a transaction in main, that e is still as it was read.
 func (e Etcd) Unchanged() clientv3.Cmp {
-	return clientv3.Compare(clientv3.ModRevision(Prefix+e.Name), "=", e.revision)
+	return clientv3.Compare(clientv3.ModRevision(etcdkeys.Etcds+e.Name), "=", e.revision)
 }
 
 // List returns main, and then the registered etcd clusters by name.
@@ -59,7 +57,7 @@ func List(ctx context.Context, main *clientv3.Client) ([]Etcd, error) {
 }
 
 func list(ctx context.Context, main *clientv3.Client) (all []Etcd, revision int64, err error) {
-	resp, err := main.Get(clientv3.WithRequireLeader(ctx), Prefix, clientv3.WithPrefix())
+	resp, err := main.Get(clientv3.WithRequireLeader(ctx), etcdkeys.Etcds, clientv3.WithPrefix())
 	if err != nil {
 		return nil, 0, fmt.Errorf("list the etcd clusters: %w", err)
 	}
@@ -76,7 +74,7 @@ func parse(kvs []*mvccpb.KeyValue) ([]Etcd, error) {
 		if strings.HasPrefix(string(kv.Key), probePrefix) {
 			continue
 		}
-		e := Etcd{Name: strings.TrimPrefix(string(kv.Key), Prefix), revision: kv.ModRevision}
+		e := Etcd{Name: strings.TrimPrefix(string(kv.Key), etcdkeys.Etcds), revision: kv.ModRevision}
 		if err := json.Unmarshal(kv.Value, &e); err != nil {
 			return nil, fmt.Errorf("%w: etcd key %q: %w", ErrInvalid, kv.Key, err)
 		}
@@ -133,7 +131,7 @@ func store(ctx context.Context, main *clientv3.Client, e Etcd, guards ...clientv
 	if err != nil {
 		return false, err
 	}
-	resp, err := main.Txn(ctx).If(append(guards, e.Unchanged())...).Then(clientv3.OpPut(Prefix+e.Name, string(value))).Commit()
+	resp, err := main.Txn(ctx).If(append(guards, e.Unchanged())...).Then(clientv3.OpPut(etcdkeys.Etcds+e.Name, string(value))).Commit()
 	if err != nil {
 		return false, fmt.Errorf("update etcd cluster %s: %w", e.Name, err)
 	}
@@ -143,7 +141,7 @@ func store(ctx context.Context, main *clientv3.Client, e Etcd, guards ...clientv
 // Unregister deletes e from the registry. The caller has made sure that it has no shards. Error: ErrConflict, if e
 // has changed since it was read.
 func Unregister(ctx context.Context, main *clientv3.Client, e Etcd) error {
-	resp, err := main.Txn(ctx).If(e.Unchanged()).Then(clientv3.OpDelete(Prefix + e.Name)).Commit()
+	resp, err := main.Txn(ctx).If(e.Unchanged()).Then(clientv3.OpDelete(etcdkeys.Etcds + e.Name)).Commit()
 	switch {
 	case err != nil:
 		return fmt.Errorf("remove etcd cluster %s: %w", e.Name, err)

@@ -10,6 +10,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/redoubtdb/redoubt/internal/base/backoff"
+	"github.com/redoubtdb/redoubt/internal/etcd/etcdkeys"
 	"github.com/redoubtdb/redoubt/internal/etcd/etcdmember"
 	"github.com/redoubtdb/redoubt/internal/etcd/etcdwatch"
 )
@@ -111,7 +112,7 @@ func (p *pool) open(e Etcd) (*clientv3.Client, error) {
 func (p *pool) follow() {
 	ctx, w := p.main.Ctx(), etcdwatch.Watcher{Client: p.main, Log: slog.New(slog.DiscardHandler)}
 	for ctx.Err() == nil {
-		_ = w.Keep(ctx, p, Prefix, clientv3.WithPrefix())
+		_ = w.Keep(ctx, p, etcdkeys.Etcds, clientv3.WithPrefix())
 		_ = backoff.Sleep(ctx, backoff.Max)
 	}
 }
@@ -145,7 +146,7 @@ func (p *pool) Sync(ctx context.Context) (int64, error) {
 func (p *pool) Apply(_ context.Context, events []*clientv3.Event, _ bool) error {
 	for _, ev := range events {
 		if ev.Type == clientv3.EventTypeDelete {
-			p.drop(string(ev.Kv.Key[len(Prefix):]))
+			p.drop(string(ev.Kv.Key[len(etcdkeys.Etcds):]))
 		}
 	}
 	return etcdwatch.ErrResync

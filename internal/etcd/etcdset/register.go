@@ -12,6 +12,8 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"golang.org/x/sync/errgroup"
+
+	"github.com/redoubtdb/redoubt/internal/etcd/etcdkeys"
 )
 
 const (
@@ -47,7 +49,7 @@ func Register(ctx context.Context, main *clientv3.Client, name string, endpoints
 		if err := probe(ctx, main, e, all); err != nil {
 			return err
 		}
-		if _, err := store(ctx, main, e, clientv3.Compare(clientv3.ModRevision(Prefix), "<", revision+1).WithPrefix()); err != nil {
+		if _, err := store(ctx, main, e, clientv3.Compare(clientv3.ModRevision(etcdkeys.Etcds), "<", revision+1).WithPrefix()); err != nil {
 			return err
 		}
 	}

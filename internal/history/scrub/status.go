@@ -14,6 +14,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/redoubtdb/redoubt/internal/bucket/damage"
+	"github.com/redoubtdb/redoubt/internal/etcd/etcdkeys"
 	"github.com/redoubtdb/redoubt/s3segments"
 )
 
@@ -104,7 +105,7 @@ func (s *Status) noteFailure(shard int, err error) {
 	}
 }
 
-func prefix(cluster string) string { return "/redoubt/" + cluster + "/scrub/" }
+func prefix(cluster string) string { return etcdkeys.Cluster(cluster) + etcdkeys.Scrub }
 
 // Records is what etcd has about the scrubbing of a cluster's own bucket.
 type Records struct {
@@ -149,7 +150,7 @@ func update(ctx context.Context, etcd clientv3.KV, cluster string, shard int, ch
 	ctx, cancel := context.WithTimeout(ctx, etcdTimeout)
 	defer cancel()
 	key := fmt.Sprintf("%sshards/%04d", prefix(cluster), shard)
-	sealed := func(n int) string { return fmt.Sprintf("/redoubt/%s/shards/%04d/sealed", cluster, n) }
+	sealed := func(n int) string { return etcdkeys.Shard(cluster, n) + etcdkeys.ShardSealed }
 	for {
 		var s Status
 		resp, err := etcd.Txn(ctx).Then(clientv3.OpGet(key), clientv3.OpGet(sealed(0)), clientv3.OpGet(sealed(shard))).Commit()

@@ -13,6 +13,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
+	"github.com/redoubtdb/redoubt/internal/etcd/etcdkeys"
 	"github.com/redoubtdb/redoubt/internal/history/clusterlog"
 	"github.com/redoubtdb/redoubt/internal/history/ownership"
 )
@@ -66,7 +67,7 @@ func (s Shard) State(ctx context.Context) (etcdfence.State, error) {
 func (s Shard) notFound(ctx context.Context) error {
 	name := s.cluster.Name
 	if s.Number == 0 {
-		if keys, err := s.cluster.Etcd.Get(ctx, "/redoubt/"+name+"/", clientv3.WithPrefix(), clientv3.WithCountOnly()); err == nil && keys.Count == 0 {
+		if keys, err := s.cluster.Etcd.Get(ctx, etcdkeys.Cluster(name), clientv3.WithPrefix(), clientv3.WithCountOnly()); err == nil && keys.Count == 0 {
 			return fmt.Errorf("cluster %s: %w in etcd; check its name", name, ErrNotFound)
 		}
 	}

@@ -14,6 +14,7 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/redoubtdb/redoubt/internal/etcd/etcdkeys"
 	"github.com/redoubtdb/redoubt/internal/etcd/etcdset"
 )
 
@@ -108,7 +109,7 @@ func (c Cluster) Survey(ctx context.Context) (Cluster, error) {
 	var probes sync.WaitGroup
 	for i := 1; i < len(etcds); i++ {
 		probes.Go(func() {
-			if _, err := ProbeEtcd(ctx, c.Etcd, etcds[i].Name, "/redoubt/"+c.Name+"/"); err != nil {
+			if _, err := ProbeEtcd(ctx, c.Etcd, etcds[i].Name, etcdkeys.Cluster(c.Name)); err != nil {
 				etcds[i].Error = err.Error()
 			}
 		})

@@ -13,6 +13,7 @@ import (
 	"github.com/redoubtdb/redoubt/internal/base/backoff"
 	"github.com/redoubtdb/redoubt/internal/base/respreply"
 	"github.com/redoubtdb/redoubt/internal/etcd/etcderr"
+	"github.com/redoubtdb/redoubt/internal/etcd/etcdkeys"
 	"github.com/redoubtdb/redoubt/internal/history/clusterlog"
 	"github.com/redoubtdb/redoubt/internal/jobs/importer"
 	"github.com/redoubtdb/redoubt/internal/jobs/importer/wire"
@@ -137,7 +138,7 @@ func (c Cluster) promotions(ctx context.Context, shards ...clusterlog.Shard) (pr
 	return ps, err
 }
 
-func (c Cluster) promotionsKey() string { return "/redoubt/" + c.Log.Name + "/export" }
+func (c Cluster) promotionsKey() string { return etcdkeys.Cluster(c.Log.Name) + etcdkeys.Export }
 
 func (c Cluster) readPromotions(ctx context.Context) (ps promotions, revision int64, _ error) {
 	resp, err := c.askEtcd(ctx, clientv3.OpGet(c.promotionsKey()))

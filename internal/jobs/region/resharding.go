@@ -8,6 +8,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
+	"github.com/redoubtdb/redoubt/internal/etcd/etcdkeys"
 	"github.com/redoubtdb/redoubt/internal/history/clusterlog"
 	"github.com/redoubtdb/redoubt/internal/jobs/reshard"
 )
@@ -50,9 +51,9 @@ func spareShards(ctx context.Context, c *clusterlog.Cluster) ([]int, error) {
 // dropResharding deletes a deposed region's resharding job and move requests, which belong to the lost history.
 // That also stops the job's coordinator.
 func (r round) dropResharding(ctx context.Context) error {
-	prefix := "/redoubt/" + r.cfg.Cluster.Name + "/"
+	prefix := etcdkeys.Cluster(r.cfg.Cluster.Name)
 	resp, err := r.cfg.Cluster.Etcd.Txn(ctx).If(r.unchanged).
-		Then(clientv3.OpDelete(prefix+"reshard"), clientv3.OpDelete(prefix+"moves/", clientv3.WithPrefix())).Commit()
+		Then(clientv3.OpDelete(prefix+etcdkeys.Reshard), clientv3.OpDelete(prefix+etcdkeys.Moves, clientv3.WithPrefix())).Commit()
 	if err == nil && !resp.Succeeded {
 		return errOvertaken
 	}

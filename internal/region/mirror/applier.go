@@ -12,6 +12,7 @@ import (
 
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/bucket/rolling"
+	"github.com/redoubtdb/redoubt/internal/etcd/etcdkeys"
 	"github.com/redoubtdb/redoubt/internal/history/clusterlog"
 	"github.com/redoubtdb/redoubt/internal/slot"
 	"github.com/redoubtdb/redoubt/s3segments"
@@ -105,7 +106,7 @@ func (a *Applier) apply(ctx context.Context, w *writer, c *Catalog) error {
 	if err != nil {
 		return err
 	}
-	key, want := clusterPrefix(a.Local.Name)+"topology", delayRemovals(c.Topology, func(n int) bool { return busy[n] })
+	key, want := etcdkeys.Cluster(a.Local.Name)+etcdkeys.Topology, delayRemovals(c.Topology, func(n int) bool { return busy[n] })
 	switch {
 	case bytes.Equal(encode(have), encode(want)):
 	case want == nil:

@@ -17,6 +17,7 @@ import (
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/crypto/keyring"
 	"github.com/redoubtdb/redoubt/internal/crypto/masterkey"
+	"github.com/redoubtdb/redoubt/internal/etcd/etcdkeys"
 	"github.com/redoubtdb/redoubt/internal/history/clusterlog"
 	"github.com/redoubtdb/redoubt/internal/history/ownership"
 	"github.com/redoubtdb/redoubt/internal/storage/bucketkeys"
@@ -212,9 +213,9 @@ func (s *site) damage(key string) {
 
 // set changes a key of the cluster in etcd. The empty value deletes it.
 func (s *site) set(key, value string) {
-	op := clientv3.OpPut(clusterPrefix(name)+key, value)
+	op := clientv3.OpPut(etcdkeys.Cluster(name)+key, value)
 	if value == "" {
-		op = clientv3.OpDelete(clusterPrefix(name) + key)
+		op = clientv3.OpDelete(etcdkeys.Cluster(name) + key)
 	}
 	_, err := s.Etcd.Do(s.t.Context(), op)
 	must(s.t, err)

@@ -12,6 +12,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/redoubtdb/redoubt/internal/bucket/rolling"
+	"github.com/redoubtdb/redoubt/internal/etcd/etcdkeys"
 )
 
 // reporter stores a copier's Status in etcd and in the destination.
@@ -110,7 +111,7 @@ func (r *reporter) publish(ctx context.Context) error {
 			ops = append(ops, clientv3.OpDelete(e.key(cluster)))
 		}
 	}
-	exists := clientv3.Compare(clientv3.CreateRevision(clusterPrefix(cluster)+"shards/0000/sealed"), ">", 0)
+	exists := clientv3.Compare(clientv3.CreateRevision(etcdkeys.Shard(cluster, 0)+etcdkeys.ShardSealed), ">", 0)
 	if _, err := r.Source.Etcd.Txn(ctx).If(exists).Then(ops...).Commit(); err != nil {
 		return fmt.Errorf("store the mirror's status: %w", err)
 	}

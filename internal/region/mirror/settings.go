@@ -10,13 +10,12 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/redoubtdb/redoubt/internal/etcd/etcdkeys"
 	"github.com/redoubtdb/redoubt/internal/history/clusterlog"
 )
 
-func clusterPrefix(cluster string) string { return "/redoubt/" + cluster + "/" }
-
 // settingFolders are the folders in a cluster's part of etcd that are mirrored.
-var settingFolders = []string{"acls/", "parameters/", "users/"}
+var settingFolders = []string{etcdkeys.ACLs, etcdkeys.Parameters, etcdkeys.Users}
 
 // readSettings reads them at one revision. The result is not nil.
 func readSettings(ctx context.Context, c *clusterlog.Cluster) (map[string]string, error) {
@@ -24,7 +23,7 @@ func readSettings(ctx context.Context, c *clusterlog.Cluster) (map[string]string
 	defer cancel()
 	var ops []clientv3.Op
 	for _, folder := range settingFolders {
-		ops = append(ops, clientv3.OpGet(clusterPrefix(c.Name)+folder, clientv3.WithPrefix()))
+		ops = append(ops, clientv3.OpGet(etcdkeys.Cluster(c.Name)+folder, clientv3.WithPrefix()))
 	}
 	resp, err := c.Etcd.Txn(ctx).Then(ops...).Commit()
 	if err != nil {
@@ -33,7 +32,7 @@ func readSettings(ctx context.Context, c *clusterlog.Cluster) (map[string]string
 	values := map[string]string{}
 	for _, r := range resp.Responses {
 		for _, kv := range r.GetResponseRange().Kvs {
-			values[strings.TrimPrefix(string(kv.Key), clusterPrefix(c.Name))] = string(kv.Value)
+			values[strings.TrimPrefix(string(kv.Key), etcdkeys.Cluster(c.Name))] = string(kv.Value)
 		}
 	}
 	return values, nil
@@ -41,7 +40,7 @@ func readSettings(ctx context.Context, c *clusterlog.Cluster) (map[string]string
 
 func hasUsers(settings map[string]string) bool {
 	for key := range settings {
-		if strings.HasPrefix(key, "users/") {
+		if strings.HasPrefix(key, etcdkeys.Users) {
 			return true
 		}
 	}

@@ -8,6 +8,8 @@ import (
 	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/redoubtdb/redoubt/internal/etcd/etcdkeys"
 )
 
 const (
@@ -48,7 +50,7 @@ func (s Status) Lag(now time.Time) time.Duration {
 	return max(0, now.Sub(s.AsOf))
 }
 
-func statusPrefix(cluster string) string { return clusterPrefix(cluster) + "mirrors/" }
+func statusPrefix(cluster string) string { return etcdkeys.Cluster(cluster) + etcdkeys.Mirrors }
 
 func statusKey(cluster, destination string) string {
 	return statusPrefix(cluster) + url.PathEscape(destination)

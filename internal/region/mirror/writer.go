@@ -12,6 +12,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
+	"github.com/redoubtdb/redoubt/internal/etcd/etcdkeys"
 	"github.com/redoubtdb/redoubt/internal/history/clusterlog"
 )
 
@@ -31,7 +32,7 @@ type writer struct {
 func newWriter(ctx context.Context, c *clusterlog.Cluster, guards []clientv3.Cmp) (*writer, error) {
 	ctx, cancel := context.WithTimeout(ctx, etcdTimeout)
 	defer cancel()
-	w := &writer{cluster: c, guards: guards, key: clusterPrefix(c.Name) + "catalog"}
+	w := &writer{cluster: c, guards: guards, key: etcdkeys.Cluster(c.Name) + etcdkeys.Catalog}
 	resp, err := c.Etcd.Get(ctx, w.key)
 	if err != nil {
 		return nil, fmt.Errorf("read %s from etcd: %w", w.key, err)
@@ -76,7 +77,7 @@ func (w *writer) putSettings(ctx context.Context, want map[string]string) error 
 		return err
 	}
 	have, err := readSettings(ctx, w.cluster)
-	for ops := difference(clusterPrefix(w.cluster.Name), have, want); err == nil && len(ops) > 0; {
+	for ops := difference(etcdkeys.Cluster(w.cluster.Name), have, want); err == nil && len(ops) > 0; {
 		n := 0
 		for size := 0; n < min(len(ops), maxOps) && size < maxBytes; n++ {
 			size += len(ops[n].ValueBytes())

@@ -23,9 +23,6 @@ import (
 // Creator, followed by a machine's ID, is the creator of that machine's API token.
 const Creator = "redoubt server "
 
-// TokensPrefix is where package token keeps the API's tokens.
-const TokensPrefix = "/redoubt-control/tokens/"
-
 // Ensure creates the admin token for commands on this machine, unless the saved one is valid.
 func Ensure(ctx context.Context, etcd *clientv3.Client, dir home.Dir, self roster.Machine) error {
 	tokens := token.Open(etcd)

@@ -9,10 +9,11 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/redoubtdb/redoubt/internal/etcd/etcdkeys"
 	"github.com/redoubtdb/redoubt/internal/server/timing"
 )
 
-const ledgerKey = "/redoubt-server/notifications"
+const ledgerKey = etcdkeys.ServerNotifications
 
 // ledger is what one receiver was told, or is about to be told.
 type ledger struct {

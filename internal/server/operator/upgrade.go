@@ -10,6 +10,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/redoubtdb/redoubt/control/wire"
+	"github.com/redoubtdb/redoubt/internal/etcd/etcdkeys"
 	"github.com/redoubtdb/redoubt/internal/health"
 	"github.com/redoubtdb/redoubt/internal/server/etcdstate"
 	"github.com/redoubtdb/redoubt/internal/server/peer"
@@ -20,7 +21,7 @@ import (
 
 const (
 	// upgradeKey has the latest upgradeStep. It expires after upgradeTTL, in case the upgrade is finished in another way.
-	upgradeKey = "/redoubt-server/upgrade"
+	upgradeKey = etcdkeys.ServerUpgrade
 	upgradeTTL = 24 * time.Hour
 	// absenceTime is how long a server may be silent before the upgrade is refused. It covers two surveys.
 	absenceTime = 3 * time.Second

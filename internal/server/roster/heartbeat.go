@@ -5,9 +5,11 @@ import (
 	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/redoubtdb/redoubt/internal/etcd/etcdkeys"
 )
 
-const heartbeatKey = "/redoubt-server/heartbeat"
+const heartbeatKey = etcdkeys.ServerHeartbeat
 
 // RecordHeartbeat notes that the bucket has a heartbeat of a time or later, so that an older copy of it can be recognized.
 func RecordHeartbeat(ctx context.Context, etcd clientv3.KV, at time.Time) error {

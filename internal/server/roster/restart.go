@@ -6,9 +6,11 @@ import (
 	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/redoubtdb/redoubt/internal/etcd/etcdkeys"
 )
 
-const transitionsPrefix = "/redoubt-server/restarting/"
+const transitionsPrefix = etcdkeys.ServerRestarting
 
 // Transition is planned work during which a machine is not ready.
 type Transition string

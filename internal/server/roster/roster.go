@@ -1,16 +1,7 @@
 // Package roster stores the machines of an installation in etcd, and decides which of them are etcd members.
 //
 // Joining and removing only change a machine's record. [Plan] then derives one membership change at a time from the
-// records, so an interrupted join or removal needs no clean-up. The keys are under /redoubt-server/:
-//
-//	roster/generation       the number of this etcd, which each recovery raises
-//	roster/recovering       present until the recovery has finished
-//	roster/machines/<name>  a Machine
-//	removed/<id>            the tombstone of a machine that was removed
-//	tokens/<sha256>         the expiry time of a join token
-//	health                  the last result of package health
-//	restarting/<id>         present during a planned restart or the join of a machine; it has a lease
-//	lock                    held during a membership change, restart or defragmentation
+// records, so an interrupted join or removal needs no clean-up. Package etcdkeys lists the keys.
 package roster
 
 import (
@@ -26,16 +17,17 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/redoubtdb/redoubt/internal/etcd/etcdauth"
+	"github.com/redoubtdb/redoubt/internal/etcd/etcdkeys"
 )
 
 const (
-	rosterPrefix   = "/redoubt-server/roster/"
+	rosterPrefix   = etcdkeys.ServerRoster
 	generationKey  = rosterPrefix + "generation"
 	recoveringKey  = rosterPrefix + "recovering"
 	machinesPrefix = rosterPrefix + "machines/"
-	removedPrefix  = "/redoubt-server/removed/"
-	tokensPrefix   = "/redoubt-server/tokens/"
-	lockKey        = "/redoubt-server/lock"
+	removedPrefix  = etcdkeys.ServerRemoved
+	tokensPrefix   = etcdkeys.ServerTokens
+	lockKey        = etcdkeys.ServerLock
 )
 
 // Refusal is an error that a retry does not fix.

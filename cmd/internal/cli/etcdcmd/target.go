@@ -22,6 +22,7 @@ import (
 	"github.com/redoubtdb/redoubt/control/wire"
 	"github.com/redoubtdb/redoubt/internal/control/etcdregistry"
 	"github.com/redoubtdb/redoubt/internal/dev"
+	"github.com/redoubtdb/redoubt/internal/etcd/etcdkeys"
 	"github.com/redoubtdb/redoubt/internal/etcd/etcdset"
 	"github.com/redoubtdb/redoubt/internal/jobs/admin"
 	"github.com/redoubtdb/redoubt/internal/server/home"
@@ -125,7 +126,7 @@ func (t *etcdTarget) direct(cmd *cobra.Command, work func(context.Context, etcdR
 		return err
 	}
 	defer func() { err = errors.Join(err, connect.CloseEtcd(main)) }()
-	if _, err := admin.ProbeEtcd(ctx, main, etcdset.Main, etcdset.Prefix); err != nil {
+	if _, err := admin.ProbeEtcd(ctx, main, etcdset.Main, etcdkeys.Etcds); err != nil {
 		return fmt.Errorf("etcd at %s: %w%s", strings.Join(t.conn.EtcdURLs(), ", "), err, t.conn.PlaintextHint(ctx))
 	}
 	return t.audit.RunDirect(cmd, &t.conn, func() error { return work(ctx, etcdregistry.Registry{Main: main}) })

@@ -19,6 +19,7 @@ import (
 	"github.com/redoubtdb/redoubt/internal/control/recoverall"
 	"github.com/redoubtdb/redoubt/internal/crypto/keyring"
 	"github.com/redoubtdb/redoubt/internal/crypto/masterkey"
+	"github.com/redoubtdb/redoubt/internal/etcd/etcdkeys"
 	"github.com/redoubtdb/redoubt/internal/jobs/admin"
 	"github.com/redoubtdb/redoubt/internal/jobs/recovery"
 	"github.com/redoubtdb/redoubt/s3segments"
@@ -179,7 +180,7 @@ func (a allCommand) open(ctx context.Context, withEtcd bool, use func(recoverall
 func reach(ctx context.Context, etcd *clientv3.Client, conn *connect.Options) error {
 	asking, cancel := context.WithTimeout(ctx, connect.ReachTimeout)
 	defer cancel()
-	if _, err := etcd.Get(asking, "/redoubt/"+conn.Cluster+"/topology"); err != nil {
+	if _, err := etcd.Get(asking, etcdkeys.Cluster(conn.Cluster)+etcdkeys.Topology); err != nil {
 		return fmt.Errorf("etcd at %s: %w%s.\nIf its data is lost, leave the nodes running and start an empty etcd first", strings.Join(conn.EtcdURLs(), ", "), err, conn.PlaintextHint(ctx))
 	}
 	return nil

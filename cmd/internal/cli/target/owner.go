@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/redoubtdb/redoubt/control/reconcile"
+	"github.com/redoubtdb/redoubt/internal/etcd/etcdkeys"
 )
 
 // CheckOwner verifies that the shard's objects do not belong to a cluster in another etcd. Call it before publishing
@@ -43,7 +44,7 @@ func (s *Session) fenceDeletions(text string) error {
 // CheckFence checks the key that the parent process holds. A node's is in its shard's etcd, and a control plane's in main.
 func (s *Session) CheckFence(ctx context.Context, f reconcile.Fence) (err error) {
 	etcd := s.Etcd
-	if strings.HasPrefix(f.Key, "/redoubt/"+s.Conn.Cluster+"/shards/") {
+	if strings.HasPrefix(f.Key, etcdkeys.Cluster(s.Conn.Cluster)+etcdkeys.Shards) {
 		if etcd, err = s.Fence().Client(ctx); err != nil {
 			return err
 		}

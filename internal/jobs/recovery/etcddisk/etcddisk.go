@@ -18,6 +18,7 @@ import (
 	"go.etcd.io/etcd/server/v3/storage/wal/walpb"
 	"go.etcd.io/raft/v3/raftpb"
 
+	"github.com/redoubtdb/redoubt/internal/etcd/etcdkeys"
 	"github.com/redoubtdb/redoubt/internal/history/rescue"
 )
 
@@ -86,7 +87,7 @@ func replay(ctx context.Context, m *member, dir string, d *rescue.Disk) error {
 			}
 			m.apply(entries[0])
 		}
-		keys, err := m.keys(ctx, root)
+		keys, err := m.keys(ctx, etcdkeys.Clusters)
 		if err == nil {
 			err = heads.add(keys, committed)
 		}

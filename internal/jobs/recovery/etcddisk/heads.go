@@ -9,15 +9,13 @@ import (
 	"strconv"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
+	"github.com/redoubtdb/redoubt/internal/etcd/etcdkeys"
 	"github.com/redoubtdb/redoubt/internal/history/rescue"
 	"github.com/redoubtdb/redoubt/s3segments"
 	"github.com/redoubtdb/redoubt/wal"
 )
 
-// The comment of package etcdfence lists the keys.
-const root = "/redoubt/"
-
-var sealedKey = regexp.MustCompile(`^(` + root + `([^/]+)/shards/(\d{4,5})/)sealed$`)
+var sealedKey = regexp.MustCompile(`^(` + etcdkeys.Cluster(`([^/]+)`) + etcdkeys.Shards + `(\d{4,5})/)` + etcdkeys.ShardSealed + `$`)
 
 // heads are the log heads by the prefix of their shard's keys.
 type heads map[string]rescue.Head
@@ -26,7 +24,7 @@ type heads map[string]rescue.Head
 func (all heads) add(keys map[string][]byte, committed bool) error {
 	for key := range keys {
 		match := sealedKey.FindStringSubmatch(key)
-		if match == nil || keys[match[1]+"owner"] == nil {
+		if match == nil || keys[match[1]+etcdkeys.ShardOwner] == nil {
 			continue
 		}
 		prefix := match[1]
@@ -45,19 +43,19 @@ func (all heads) add(keys map[string][]byte, committed bool) error {
 }
 
 func extend(h *rescue.Head, keys map[string][]byte, prefix string) error {
-	o, err := s3segments.DecodeOwner(keys[prefix+"owner"])
+	o, err := s3segments.DecodeOwner(keys[prefix+etcdkeys.ShardOwner])
 	if err != nil || h.Owner != "" && h.Owner != o.ID {
 		return err
 	}
 	var sealed etcdfence.Sealed
-	if err := json.Unmarshal(keys[prefix+"sealed"], &sealed); err != nil {
+	if err := json.Unmarshal(keys[prefix+etcdkeys.ShardSealed], &sealed); err != nil {
 		return err
 	}
 	if h.Owner = o.ID; sealed.Seq > h.End.Seq {
 		h.End = sealed.Position()
 	}
 	for {
-		value := keys[fmt.Sprintf("%slog/%020d", prefix, h.End.Seq+1)]
+		value := keys[prefix+etcdkeys.ShardLog+etcdkeys.EntryName(h.End.Seq+1)]
 		if value == nil {
 			return nil
 		}
@@ -65,7 +63,7 @@ func extend(h *rescue.Head, keys map[string][]byte, prefix string) error {
 		if err == nil && e.Pieces != nil {
 			value = nil
 			for i := range e.Pieces.Count {
-				value = append(value, keys[fmt.Sprintf("%spieces/%020d-%010d", prefix, e.Seq, i)]...)
+				value = append(value, keys[prefix+etcdkeys.ShardPieces+etcdkeys.PieceName(e.Seq, i)]...)
 			}
 			_, err = wal.Join(e, value)
 		}

@@ -6,10 +6,11 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/redoubtdb/redoubt/internal/etcd/etcdkeys"
 	"github.com/redoubtdb/redoubt/internal/region/pairing"
 )
 
-func etcdKey(cluster string) string { return "/redoubt/" + cluster + "/pair" }
+func etcdKey(cluster string) string { return etcdkeys.Cluster(cluster) + etcdkeys.Pair }
 
 // Published reads the record in etcd, which is nil if there is none, and a comparison that holds until it changes.
 func Published(ctx context.Context, etcd clientv3.KV, cluster string) (r *pairing.Record, unchanged clientv3.Cmp, err error) {

@@ -10,6 +10,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/redoubtdb/redoubt/internal/bucket/rolling"
+	"github.com/redoubtdb/redoubt/internal/etcd/etcdkeys"
 	"github.com/redoubtdb/redoubt/internal/region/pairing"
 	"github.com/redoubtdb/redoubt/internal/region/pairing/fitness"
 	"github.com/redoubtdb/redoubt/internal/storage/bucketkeys"
@@ -57,9 +58,9 @@ func decodeReport(body []byte, region string) *fitness.Report {
 
 func reportEtcdKey(cluster string, own *pairing.Record, region string) string {
 	if region == own.Region {
-		return "/redoubt/" + cluster + "/fitness/own"
+		return etcdkeys.Cluster(cluster) + etcdkeys.Fitness + "own"
 	}
-	return "/redoubt/" + cluster + "/fitness/peer"
+	return etcdkeys.Cluster(cluster) + etcdkeys.Fitness + "peer"
 }
 
 // PublishReport copies either region's report to the etcd of own, unless the cluster was deleted.
@@ -104,7 +105,7 @@ func Findings(ctx context.Context, etcd clientv3.KV, cluster string) (fitness.Fi
 }
 
 func keyErrorKey(cluster string, shard int) string {
-	return fmt.Sprintf("/redoubt/%s/fitness/key-errors/%04d", cluster, shard)
+	return etcdkeys.Cluster(cluster) + etcdkeys.Fitness + fmt.Sprintf("key-errors/%04d", shard)
 }
 
 // SetKeyError records why a standby's node exits without its data key. A nil cause deletes the record.
