@@ -97,7 +97,9 @@ const (
 
 // Describe says what the state means, and what to do. It is empty for the empty state.
 func (d DirectImport) Describe(cluster string) (what, next string) {
-	cancel := "run `redoubt import --cluster " + cluster + " --cancel` on a server, or with --etcd, to delete the copied data"
+	// Canceling may delete the only copy of the data, so the advice also offers --end.
+	cancel := "run `redoubt import --cluster " + cluster + " --cancel` on a server, or with --etcd, to delete the copied data" +
+		"; if the source is lost, run that with --end instead of --cancel, which keeps a complete copy and accepts writes"
 	switch d {
 	case "":
 		return "", ""

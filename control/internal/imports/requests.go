@@ -22,7 +22,6 @@ import (
 	"github.com/redoubtdb/redoubt/control/store"
 	"github.com/redoubtdb/redoubt/control/wire"
 	"github.com/redoubtdb/redoubt/internal/control/keywrap"
-	"github.com/redoubtdb/redoubt/internal/jobs/importer"
 )
 
 // Requests are what people ask of imports. by is who asks.
@@ -72,7 +71,7 @@ func (r Requests) Get(ctx context.Context, cluster string) (*wire.Import, error)
 		return &i.Import, nil
 	}
 	if what, next := i.Direct.Describe(cluster); what != "" {
-		return nil, fmt.Errorf("%w in the control plane, but %s: %s", errNone(cluster), what, next+importer.EndAdvice)
+		return nil, fmt.Errorf("%w in the control plane, but %s: %s", errNone(cluster), what, next)
 	}
 	return nil, errNone(cluster)
 }
@@ -93,7 +92,7 @@ func errNone(cluster string) error {
 // a direct one.
 func refuseDirect(direct wire.DirectImport, cluster string) error {
 	what, next := direct.Describe(cluster)
-	return Refusal("nothing was changed: " + what + "; " + next + importer.EndAdvice)
+	return Refusal("nothing was changed: " + what + "; " + next)
 }
 
 // Switch asks for the sources to be paused and the cluster to be opened.

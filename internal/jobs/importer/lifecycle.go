@@ -200,9 +200,6 @@ func TakeOver(ctx context.Context, target Server) (underWay bool, _ error) {
 	return err == nil && v.underWay, err
 }
 
-// EndAdvice follows advice to cancel an import, which may delete the only copy of the data.
-const EndAdvice = "; if the source is lost, run that with --end instead of --cancel, which keeps a complete copy and accepts writes"
-
 // End ends an import without its source and opens the cluster for writes: with what has arrived, which
 // must have been a whole copy at some time, or with discard empty. If it is interrupted, it can be called again.
 func End(ctx context.Context, target Server, discard bool) error {

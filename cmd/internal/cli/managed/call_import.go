@@ -104,7 +104,7 @@ func RefuseDirectImport(i *wire.Import) error {
 		return nil
 	}
 	what, next := i.Direct.Describe(i.Cluster)
-	return fmt.Errorf("nothing was changed: %s; %s", what, next+importer.EndAdvice)
+	return fmt.Errorf("nothing was changed: %s; %s", what, next)
 }
 
 // AwaitImport waits for a phase.
@@ -157,7 +157,7 @@ func (c Call) PrintImport(i *wire.Import) error {
 		return output.JSON(c.cmd.OutOrStdout(), i)
 	}
 	if what, next := i.Direct.Describe(i.Cluster); what != "" {
-		return output.Details(c.cmd.OutOrStdout(), [][2]string{{"cluster", i.Cluster}, {"import", what}, {"next", next + importer.EndAdvice}})
+		return output.Details(c.cmd.OutOrStdout(), [][2]string{{"cluster", i.Cluster}, {"import", what}, {"next", next}})
 	}
 	rows := [][2]string{{"cluster", i.Cluster}, {"sources", strings.Join(i.Sources, " ")}, {"import", i.String()}, {"last switch", i.SwitchError}}
 	for _, note := range i.Notes {
