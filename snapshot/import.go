@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
+	"github.com/redoubtdb/redoubt/internal/base/advice"
 	"github.com/redoubtdb/redoubt/internal/crypto/keyring"
 	"github.com/redoubtdb/redoubt/internal/dataset/leftout"
 	"github.com/redoubtdb/redoubt/internal/slot"
@@ -54,8 +55,6 @@ type ImportOptions struct {
 	SkipUnsupportedIndexes bool
 	// AllowIncomplete accepts Files that are only some of a cluster's. Without it, that is ErrIncompleteSet.
 	AllowIncomplete bool
-	// SkipOption is what an *rdb.UnsupportedError calls SkipUnsupported; "" is "--skip-unsupported".
-	SkipOption string
 	// TempDir is where the data is written before it is uploaded; "" is the system's.
 	TempDir string
 	// Alone says that no other process uses the cluster's objects, so that the files of an interrupted import
@@ -162,7 +161,7 @@ func (r *Repo) importFiles(ctx context.Context, o ImportOptions, in *Imported) (
 		}
 	}
 	if err := s.finish(); err != nil {
-		return o.advise(err)
+		return adviseOnFile(err)
 	}
 	if err := in.coverage.check(); err != nil {
 		return err
@@ -311,12 +310,12 @@ func (r *Repo) importInputs(ctx context.Context, o ImportOptions, dir string, in
 			}
 			st := newReplay(limits)
 			if err := r.importSource(ctx, s, st.ks, load, in, p); err != nil {
-				return nil, o.advise(err)
+				return nil, adviseOnFile(err)
 			}
 			indexes := &load.Server.Indexes
 			if err := indexes.Check(); err != nil && !o.SkipUnsupported && !o.SkipUnsupportedIndexes {
 				st.close()
-				return nil, fmt.Errorf("%w. Use --skip-unsupported-indexes to import all keys and the other indexes", err)
+				return nil, fmt.Errorf("%w. Use %w to import all keys and the other indexes", err, advice.SkipUnsupportedIndexes)
 			}
 			for _, line := range append(indexes.Unsupported(), indexes.AddTo(st.ks.Indexes())...) {
 				in.note("left out " + line)
@@ -330,12 +329,12 @@ func (r *Repo) importInputs(ctx context.Context, o ImportOptions, dir string, in
 	return inputs, nil
 }
 
-// advise adds what to do about a file that is not read.
-func (o ImportOptions) advise(err error) error {
+// adviseOnFile adds what to do about a file that is not read.
+func adviseOnFile(err error) error {
 	var lacking *rdb.UnsupportedError
 	switch {
 	case errors.As(err, &lacking):
-		return fmt.Errorf("%w. Use %s to import the rest and list what is skipped", err, cmp.Or(o.SkipOption, "--skip-unsupported"))
+		return fmt.Errorf("%w. Use %w to import the rest and list what is skipped", err, advice.SkipUnsupported)
 	case errors.Is(err, rdb.ErrCorrupt):
 		return fmt.Errorf("%w. The file is truncated or damaged: copy it again, or get a new one with `redis-cli --rdb dump.rdb`", err)
 	case errors.Is(err, rdb.ErrNewerVersion):

@@ -14,6 +14,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/redoubtdb/redoubt/internal/base/advice"
 	"github.com/redoubtdb/redoubt/internal/slot"
 	"github.com/redoubtdb/redoubt/internal/storage/bucketkeys"
 	"github.com/redoubtdb/redoubt/s3segments"
@@ -27,8 +28,10 @@ import (
 // ErrIncompleteSet means that the files of an import lack some shard of their cluster.
 var ErrIncompleteSet = errors.New("the set of files is incomplete")
 
-// adviseIncomplete ends the text of an ErrIncompleteSet.
-const adviseIncomplete = "Name the files of all shards, or use --allow-incomplete to import only these"
+// incompleteSet returns an ErrIncompleteSet with its evidence and the advice.
+func incompleteSet(evidence string) error {
+	return fmt.Errorf("%w: %s. Name the files of all shards, or use %w to import only these", ErrIncompleteSet, evidence, advice.AllowIncomplete)
+}
 
 // shardFile matches the name of a file in a snapshot's folder, which may have been compressed since.
 var shardFile = regexp.MustCompile(`^(\d{4}\.rdb)(\.gz)?$`)
@@ -66,8 +69,8 @@ func CheckSet(files []string, read func(manifest string) ([]byte, error)) (liste
 		}
 		missing, unlisted := m.compareFiles(given[folder])
 		if len(missing) > 0 {
-			return false, fmt.Errorf("%w: it lacks %d of the %d files of snapshot %s, such as %s%s. %s",
-				ErrIncompleteSet, len(missing), len(m.Shards), m.Name, folder, missing[0], adviseIncomplete)
+			return false, incompleteSet(fmt.Sprintf("it lacks %d of the %d files of snapshot %s, such as %s%s",
+				len(missing), len(m.Shards), m.Name, folder, missing[0]))
 		}
 		listed = listed && !unlisted
 	}
@@ -193,5 +196,5 @@ func (c *coverage) check() error {
 	if len(empty) == 0 {
 		return nil
 	}
-	return fmt.Errorf("%w: the files come from a cluster, but have no key in the slots %s. %s", ErrIncompleteSet, strings.Join(empty, ","), adviseIncomplete)
+	return incompleteSet("the files come from a cluster, but have no key in the slots " + strings.Join(empty, ","))
 }

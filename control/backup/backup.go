@@ -285,7 +285,7 @@ func (w *Worker) childWith(ctx context.Context, cluster string, files []*os.File
 	if ctx.Err() != nil {
 		return nil, context.Cause(ctx)
 	}
-	text := skipArguments.Replace(cmd.Message())
+	text := apiWording.Text(cmd.Message())
 	if text == "" {
 		text = err.Error()
 	}

@@ -57,7 +57,7 @@ func (w *Worker) checkSet(ctx context.Context, uris []string) (listed bool, err 
 		return stored, err
 	})
 	if errors.Is(err, snapshot.ErrIncompleteSet) {
-		return false, &fileError{text: skipArguments.Replace(err.Error())}
+		return false, &fileError{text: apiWording.Message(err)}
 	}
 	return listed, err
 }

@@ -4,6 +4,7 @@ import (
 	"strings"
 
 	"github.com/redoubtdb/redoubt/control/reconcile"
+	"github.com/redoubtdb/redoubt/internal/base/advice"
 )
 
 var (
@@ -12,11 +13,12 @@ var (
 	_ reconcile.IncompleteSnapshotter    = (*Worker)(nil)
 )
 
-// skipArguments turns the flags in an import's advice into the API's names.
-var skipArguments = strings.NewReplacer(
-	"--skip-unsupported-indexes", "the cluster's skip_unsupported_indexes", "--skip-unsupported", "the cluster's skip_unsupported",
-	allowIncomplete, "the cluster's allow_incomplete",
-)
+// apiWording is the advice of an import from files for a caller of the API.
+var apiWording = advice.Wording{
+	advice.SkipUnsupported:        "the cluster's skip_unsupported",
+	advice.SkipUnsupportedIndexes: "the cluster's skip_unsupported_indexes",
+	advice.AllowIncomplete:        "the cluster's allow_incomplete",
+}
 
 // allowIncomplete is the flag with which an import does not look for missing files.
 const allowIncomplete = "--allow-incomplete"

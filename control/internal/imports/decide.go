@@ -8,6 +8,7 @@ import (
 
 	"github.com/redoubtdb/redoubt/control/store"
 	"github.com/redoubtdb/redoubt/control/wire"
+	"github.com/redoubtdb/redoubt/internal/base/advice"
 	"github.com/redoubtdb/redoubt/internal/base/printable"
 	"github.com/redoubtdb/redoubt/internal/jobs/importer"
 )
@@ -28,8 +29,8 @@ func (r Refusal) Error() string { return string(r) }
 
 const errLive Refusal = "the import was switched and the cluster is live, so its data is kept; to import again, create another cluster"
 
-func notNow(i *store.Import, advice string) error {
-	return Refusal(fmt.Sprintf("%s; the import's phase is %s", advice, &i.Import))
+func notNow(i *store.Import, reason string) error {
+	return Refusal(fmt.Sprintf("%s; the import's phase is %s", reason, &i.Import))
 }
 
 func start(i *store.Import, in wire.NewImport, login store.ImportLogin, now time.Time) error {
@@ -106,6 +107,7 @@ func askCancel(i *store.Import) error {
 // progressed notes what the importer says. It puts a switch in doubt when that may begin now.
 func progressed(i *store.Import, p importer.Progress, now time.Time) *wire.Event {
 	was := i.Phase
+	p.Problem = apiWording.Message(p.Cause)
 	i.Begun, i.Problem = true, brief(p.Problem)
 	i.Keys, i.TotalKeys, i.Skipped, i.Bytes, i.BytesPerSecond, i.LagBytes = p.Keys, p.TotalKeys, p.Skipped, p.Bytes, p.BytesPerSecond, p.LagBytes
 	switch {
@@ -221,21 +223,30 @@ func named(sources []string) string {
 	return sources[0]
 }
 
-// inOurWords turns the importer's advice, which is for `redoubt import`, into what the API has.
-var inOurWords = strings.NewReplacer(
-	"--skip-unsupported-indexes", "skip_unsupported_indexes (--skip-unsupported-indexes)",
-	"--skip-unsupported", "skip_unsupported (--skip-unsupported)", "--writers-stopped", "writers_stopped (--writers-stopped)",
-	"--from-ca, --to-ca", "ca_certificate, --from-ca", "--temp-dir", "the control plane's --temp-dir",
-	": wait for the resharding to end, or cancel it, and then import", "", ": run the import again", "",
-	"; open them with --end, then point your applications at the cluster", "",
-	"--cancel", "`redoubt import --cancel`", "--replace", "a new import after `redoubt import --cancel`",
-	"--end", "`redoubt import --end` (in the API, a switch with force)",
-	"start the cluster's nodes with --databases", "set databases in the cluster's parameter group to",
-	": give it as redis://:password@host, or in a file", "", "; a password alone is written redis://:password@host", "",
-)
+// apiWording is the importer's advice for a caller of the API.
+var apiWording = advice.Wording{
+	advice.SkipUnsupported:        "skip_unsupported (--skip-unsupported)",
+	advice.SkipUnsupportedIndexes: "skip_unsupported_indexes (--skip-unsupported-indexes)",
+	advice.WritersStopped:         "writers_stopped (--writers-stopped)",
+	advice.CAOptions:              "ca_certificate, --from-ca",
+	advice.TempDir:                "the control plane's --temp-dir",
+	advice.CancelImport:           "`redoubt import --cancel`",
+	advice.Replace:                "a new import after `redoubt import --cancel`",
+	advice.EndImport:              "`redoubt import --end` (in the API, a switch with force)",
+	advice.RaiseDatabases:         "set databases in the cluster's parameter group to",
+
+	// The runner retries by itself.
+	advice.AwaitResharding: "",
+	advice.RepeatImport:    "",
+	advice.OpenShards:      "",
+
+	// The password is a field of the request.
+	advice.GivePassword:   "",
+	advice.PasswordSyntax: "",
+}
 
 func brief(text string) string {
-	if text = inOurWords.Replace(text); len(text) > maxText {
+	if len(text) > maxText {
 		text = strings.ToValidUTF8(text[:maxText], "") + "..."
 	}
 	return printable.Line(text)

@@ -2,6 +2,7 @@ package imports
 
 import (
 	"errors"
+	"fmt"
 	"strings"
 	"testing"
 	"time"
@@ -9,6 +10,7 @@ import (
 	"github.com/redoubtdb/redoubt/control/spec"
 	"github.com/redoubtdb/redoubt/control/store"
 	"github.com/redoubtdb/redoubt/control/wire"
+	"github.com/redoubtdb/redoubt/internal/base/advice"
 	"github.com/redoubtdb/redoubt/internal/jobs/importer"
 )
 
@@ -97,8 +99,19 @@ func TestCancellationSaysWhatBecameOfTheData(t *testing.T) {
 	}
 }
 
+func TestProblemOfARunningImportIsInTheAPIsWords(t *testing.T) {
+	cause := fmt.Errorf("it requires a password%w", advice.GivePassword)
+	i := new(store.Import)
+	progressed(i, importer.Progress{Phase: importer.PhaseConnecting, Problem: cause.Error(), Cause: cause}, someNight)
+	if i.Problem != "it requires a password" {
+		t.Error(i.Problem)
+	}
+}
+
 func TestAdviceNamesRealFlags(t *testing.T) {
-	got := brief("the copy is kept: open the cluster with it using --end, or start over with --replace")
+	i := new(store.Import)
+	failure(fmt.Errorf("the copy is kept: open the cluster with it using %w, or start over with %w", advice.EndImport, advice.Replace))(i)
+	got := i.Problem
 	if !strings.Contains(got, "redoubt import --end") || !strings.Contains(got, "redoubt import --cancel") || strings.Contains(got, "--replace") {
 		t.Error(got)
 	}

@@ -99,7 +99,7 @@ func (a *attempt) run(ctx context.Context) error {
 	stop()
 	watching.Wait()
 	if passing != nil {
-		result = func(i *store.Import) *wire.Event { return heldUp(i, passing.Error(), time.Now()) }
+		result = func(i *store.Import) *wire.Event { return heldUp(i, apiWording.Message(passing), time.Now()) }
 	}
 	_, err := a.note(ctx, result)
 	return errors.Join(passing, err)
@@ -146,7 +146,7 @@ func (a *attempt) carryOut(ctx context.Context) (outcome, error) {
 }
 
 func failure(err error) outcome {
-	return func(i *store.Import) *wire.Event { return failed(i, err.Error()) }
+	return func(i *store.Import) *wire.Event { return failed(i, apiWording.Message(err)) }
 }
 
 // settle finds out what came of a switch whose end nobody stored.
@@ -185,7 +185,7 @@ func afterForce(ctx context.Context, err error) (outcome, error) {
 	case mayPass(ctx, err):
 		return nil, err
 	}
-	return func(i *store.Import) *wire.Event { return notSwitched(i, err.Error()) }, nil
+	return func(i *store.Import) *wire.Event { return notSwitched(i, apiWording.Message(err)) }, nil
 }
 
 func mayPass(ctx context.Context, err error) bool {
@@ -212,7 +212,7 @@ func (a *attempt) follow(ctx context.Context) (outcome, error) {
 	case ctx.Err() != nil, errors.Is(err, importer.ErrResharding), errors.Is(err, importer.ErrInterrupted):
 		return nil, err
 	case errors.Is(err, importer.ErrSwitch):
-		return func(i *store.Import) *wire.Event { return notSwitched(i, err.Error()) }, nil
+		return func(i *store.Import) *wire.Event { return notSwitched(i, apiWording.Message(err)) }, nil
 	case errors.Is(err, importer.ErrNoImport):
 		return endedElsewhere, nil
 	case errors.Is(err, importer.ErrNotEmpty):

@@ -32,12 +32,11 @@ func (s *Service) CreateStandby(ctx context.Context, c *spec.Cluster, progress f
 		return err
 	}
 	return s.with(ctx, c, func(r *region.Region) error {
-		report := func(text string) { progress(managedCommands.Replace(text)) }
 		create := r.CreateStandby
 		if !c.Mirrored() {
 			create = r.AdoptMirror
 		}
-		if _, err := create(ctx, region.Options{Progress: report}); err != nil {
+		if _, err := create(ctx, region.Options{Progress: progress, Wording: apiWording}); err != nil {
 			return Failure{err}
 		}
 		if len(c.Inherit) == 0 {

@@ -3,10 +3,10 @@ package regions
 import (
 	"context"
 	"slices"
-	"strings"
 
 	"github.com/redoubtdb/redoubt/control/spec"
 	"github.com/redoubtdb/redoubt/control/wire"
+	"github.com/redoubtdb/redoubt/internal/base/advice"
 	"github.com/redoubtdb/redoubt/internal/jobs/region"
 	"github.com/redoubtdb/redoubt/internal/region/pairing"
 	"github.com/redoubtdb/redoubt/internal/region/pairing/fitness"
@@ -18,13 +18,13 @@ type Step func(*region.Region, context.Context, region.Options) (*region.Status,
 // Failure is an error of package region. Its cause may be in etcd or in either bucket.
 type Failure struct{ error }
 
-// managedCommands replaces the commands that package region recommends with those of a managed cluster.
-var managedCommands = strings.NewReplacer(
-	"use --from-mirror", "set the cluster's mirror_store to none",
-	"must run `redoubt mirror` to", "must set the cluster's mirror_store to",
-)
+// apiWording is the advice of package region for a managed cluster.
+var apiWording = advice.Wording{
+	advice.AdoptMirror: "set the cluster's mirror_store to none",
+	advice.RunMirror:   "set the cluster's mirror_store",
+}
 
-func (f Failure) Error() string { return managedCommands.Replace(f.error.Error()) }
+func (f Failure) Error() string { return apiWording.Message(f.error) }
 func (f Failure) Unwrap() error { return f.error }
 
 // Request records the intent of a step, if the pair is in a generation. The daemon finishes it.

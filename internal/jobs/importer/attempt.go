@@ -9,6 +9,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/redoubtdb/redoubt/internal/base/advice"
 	"github.com/redoubtdb/redoubt/internal/base/bytesize"
 	"github.com/redoubtdb/redoubt/internal/base/respreply"
 	"github.com/redoubtdb/redoubt/internal/jobs/importer/replica"
@@ -43,7 +44,7 @@ func (im *importer) attempt(ctx context.Context) (Result, error) {
 	if err := a.readCatalogs(); err != nil {
 		return Result{}, err
 	}
-	advice := a.adviseOnDialect()
+	onDialect := a.adviseOnDialect()
 	im.meter.start(a.sources)
 	for i := range a.out {
 		g.Go(func() error { return a.deliver(ctx, i) })
@@ -81,7 +82,7 @@ func (im *importer) attempt(ctx context.Context) (Result, error) {
 		result.Notes = append(result.Notes, s.leftOut()...)
 	}
 	result.Notes = append(result.Notes, a.indexNotes()...)
-	result.Notes = append(result.Notes, advice...)
+	result.Notes = append(result.Notes, onDialect...)
 	return result, err
 }
 
@@ -231,7 +232,7 @@ func (a *attempt) checkRoom(v *survey) error {
 	}
 	for _, s := range v.states {
 		if err := s.conn.Select(highest); respreply.Code(err) == "ERR" {
-			return refusef("the source has keys in database %d: start the cluster's nodes with --databases %d or more", highest, highest+1)
+			return refusef("the source has keys in database %d: %w %d or more", highest, advice.RaiseDatabases, highest+1)
 		}
 		limit, limited = limit+s.info.Int("maxmemory"), limited && s.info.Int("maxmemory") > 0
 	}

@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/redoubtdb/redoubt/internal/base/advice"
 	"github.com/redoubtdb/redoubt/internal/base/respreply"
 	"github.com/redoubtdb/redoubt/internal/jobs/importer/wire"
 )
@@ -31,8 +32,9 @@ const (
 const (
 	minReplicas     = "min-replicas-to-write"
 	tooManyReplicas = "9999"
-	stopWriters     = "stop the writers yourself, then switch with --writers-stopped"
 )
+
+var errStopWriters = fmt.Errorf("stop the writers yourself, then switch with %w", advice.WritersStopped)
 
 // chooseBrake finds out how a source can be stopped, without changing it.
 func (a *attempt) chooseBrake(conn *wire.Conn, in wire.Info) (b brake, err error) {
@@ -42,7 +44,7 @@ func (a *attempt) chooseBrake(conn *wire.Conn, in wire.Info) (b brake, err error
 	case a.WritersStopped:
 		return b, nil
 	case a.Scan:
-		return b, fmt.Errorf("%w: a copy by SCAN does not follow writes: %s", ErrSwitch, stopWriters)
+		return b, fmt.Errorf("%w: a copy by SCAN does not follow writes: %w", ErrSwitch, errStopWriters)
 	case !in.Before(6, 2):
 		b = brake{byPause, []string{"CLIENT", "UNPAUSE"}}
 		// A transaction checks names and rights as it queues.
@@ -53,17 +55,17 @@ func (a *attempt) chooseBrake(conn *wire.Conn, in wire.Info) (b brake, err error
 			_, err = conn.All([]string{"CLIENT", "PAUSE", "0", "WRITE"}, b.release, []string{"DISCARD"})
 		}
 	case in.Int("number_of_cached_scripts") > 0:
-		return b, fmt.Errorf("%w: before Redis 6.2, scripts cannot be prevented from writing while the data is compared: %s", ErrSwitch, stopWriters)
+		return b, fmt.Errorf("%w: before Redis 6.2, scripts cannot be prevented from writing while the data is compared: %w", ErrSwitch, errStopWriters)
 	default:
 		var r respreply.Reply
 		r, err = conn.Do("CONFIG", "GET", "min-replicas-*")
 		if err == nil && r.Field(maxLag).Int() == 0 {
-			return b, fmt.Errorf("%w: before Redis 6.2, the importer stops writes with %s, which min-replicas-max-lag 0 disables: %s", ErrSwitch, minReplicas, stopWriters)
+			return b, fmt.Errorf("%w: before Redis 6.2, the importer stops writes with %s, which min-replicas-max-lag 0 disables: %w", ErrSwitch, minReplicas, errStopWriters)
 		}
 		b = brake{byReplicas, resetCommand(r.Field(minReplicas).String())}
 	}
 	if wire.Refused(err) {
-		err = fmt.Errorf("%w: cannot pause its writes (%w): grant that permission, or %s", ErrSwitch, err, stopWriters)
+		err = fmt.Errorf("%w: cannot pause its writes (%w): grant that permission, or %w", ErrSwitch, err, errStopWriters)
 	}
 	return b, err
 }

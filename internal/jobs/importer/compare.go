@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/redoubtdb/redoubt/internal/base/advice"
 	"github.com/redoubtdb/redoubt/internal/jobs/importer/sample"
 	"github.com/redoubtdb/redoubt/internal/jobs/importer/wire"
 )
@@ -81,7 +82,7 @@ func pickSamples(conn *wire.Conn, in wire.Info) (groups []sampled, err error) {
 }
 
 func differs(what error) error {
-	return fmt.Errorf("%w: the copy differs from the source: %w; copy again with --replace", ErrSwitch, what)
+	return fmt.Errorf("%w: the copy differs from the source: %w; copy again with %w", ErrSwitch, what, advice.Replace)
 }
 
 // compare holds the cluster against the stopped sources: counts, libraries, and samples until the

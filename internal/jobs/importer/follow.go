@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/redoubtdb/redoubt/internal/base/advice"
 	"github.com/redoubtdb/redoubt/internal/base/respreply"
 	"github.com/redoubtdb/redoubt/internal/dataset/datatype"
 	"github.com/redoubtdb/redoubt/internal/dataset/sourceindex"
@@ -169,7 +170,7 @@ func (f *follower) take(ctx context.Context, args [][]byte) error {
 	case "SELECT":
 		return f.add(ctx, args)
 	case "EVAL", "EVALSHA":
-		return refusef("it replicates scripts instead of their effects: set lua-replicate-commands to yes on the source, and start over with --replace")
+		return refusef("it replicates scripts instead of their effects: set lua-replicate-commands to yes on the source, and start over with %w", advice.Replace)
 	case "RESTORE-ASKING", "CLUSTER", "TRIMSLOTS", "SFLUSH":
 		return fmt.Errorf("%w: %w", errAnew, errSlotsMove)
 	case "FLUSHALL", "FLUSHDB", "SWAPDB", "FUNCTION":
@@ -193,7 +194,7 @@ func (f *follower) take(ctx context.Context, args [][]byte) error {
 	}
 	commands, err := f.s.left.Filter(f.db, replica.Absolute(name, args, ranAt))
 	if err != nil && !errors.Is(err, rdb.ErrUnsupported) {
-		return refusef("%w; copy again with --replace", err)
+		return refusef("%w; copy again with %w", err, advice.Replace)
 	}
 	for i := 0; i < len(commands) && err == nil; i++ {
 		err = f.translate(ctx, commands[i])
@@ -226,7 +227,7 @@ func (f *follower) add(ctx context.Context, args [][]byte) (err error) {
 	}
 	plan, err := f.splitter.Split(f.db, args)
 	if err != nil {
-		return refusef("%.40q of key %.100q: %w; give its keys a common hash tag and copy again with --replace, or import into one shard and then reshard", args[0], plan.Key, err)
+		return refusef("%.40q of key %.100q: %w; give its keys a common hash tag and copy again with %w, or import into one shard and then reshard", args[0], plan.Key, err, advice.Replace)
 	}
 	if plan.Key != nil {
 		f.s.recent.note(f.db, plan.Key)

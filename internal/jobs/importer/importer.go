@@ -29,6 +29,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/redoubtdb/redoubt/internal/base/advice"
 	"github.com/redoubtdb/redoubt/internal/base/backoff"
 	"github.com/redoubtdb/redoubt/internal/base/respreply"
 	"github.com/redoubtdb/redoubt/internal/dataset/sourceindex"
@@ -138,13 +139,13 @@ func (im *importer) advise(err error) error {
 	_, unsupported := errors.AsType[*rdb.UnsupportedError](err)
 	switch {
 	case errors.Is(err, spool.ErrDisk):
-		return refusef("%w; set --temp-dir to a directory with enough space for the source's RDB file", err)
+		return refusef("%w; set %w to a directory with enough space for the source's RDB file", err, advice.TempDir)
 	case errors.As(err, new(sourceindex.UnsupportedError)):
-		return refusef("%w; use --skip-unsupported-indexes to import all keys and the other indexes", err)
+		return refusef("%w; use %w to import all keys and the other indexes", err, advice.SkipUnsupportedIndexes)
 	case unsupported && !im.SkipUnsupported:
-		return refusef("%w; use --skip-unsupported to skip it", err)
+		return refusef("%w; use %w to skip it", err, advice.SkipUnsupported)
 	case respreply.Code(err) == "UNSUPPORTED":
-		return refusef("%w; if the application does not need it, copy again with --replace", err)
+		return refusef("%w; if the application does not need it, copy again with %w", err, advice.Replace)
 	case errors.Is(err, rdb.ErrUnsupported):
 		return refusal{err}
 	}

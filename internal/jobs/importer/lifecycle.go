@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/redoubtdb/redoubt/internal/base/advice"
 	"github.com/redoubtdb/redoubt/internal/base/backoff"
 	"github.com/redoubtdb/redoubt/internal/base/respreply"
 	"github.com/redoubtdb/redoubt/internal/jobs/importer/sink"
@@ -136,7 +137,7 @@ func (a *attempt) begin(ctx context.Context) (stored, error) {
 		return sink.Release(conn)
 	})
 	if stuck != nil {
-		err = fmt.Errorf("%w; %w: run the import again", err, ErrInterrupted)
+		err = fmt.Errorf("%w; %w%w", err, ErrInterrupted, advice.RepeatImport)
 	}
 	return nil, err
 }
@@ -156,7 +157,7 @@ func (a *attempt) end(ctx context.Context) error {
 	case err == nil:
 		return nil
 	case a.target.sharded():
-		return refusef(unconfirmed+"%w; open them with --end, then point your applications at the cluster", err.Error(), ErrInterrupted)
+		return refusef(unconfirmed+"%w%w", err.Error(), ErrInterrupted, advice.OpenShards)
 	default:
 		return refusef(unconfirmed+"if IMPORT STATUS on the cluster returns nil, point your applications at the cluster; "+
 			"otherwise switch again or send CLIENT UNPAUSE to the source", err.Error())
@@ -216,7 +217,7 @@ func End(ctx context.Context, target Server, discard bool) error {
 			return err
 		}
 	case slices.ContainsFunc(v.states, func(s shardState) bool { return !whole(readPositions(s.positions)) }):
-		return atTarget(refusef("the initial copy is not complete: resume the import, or drop it with --cancel (IMPORT END FORCE opens the cluster with the partial data)"))
+		return atTarget(refusef("the initial copy is not complete: resume the import, or drop it with %w (IMPORT END FORCE opens the cluster with the partial data)", advice.CancelImport))
 	}
 	return v.firstThenRest(func(i int, _ *targetShard) error { return sink.End(v.states[i].conn) })
 }

@@ -2,8 +2,10 @@ package importer
 
 import (
 	"encoding/json"
+	"fmt"
 	"slices"
 
+	"github.com/redoubtdb/redoubt/internal/base/advice"
 	"github.com/redoubtdb/redoubt/internal/jobs/importer/replica"
 )
 
@@ -81,7 +83,7 @@ func mayGoOn(sources []*source, positions map[string]position) bool {
 
 // mayDrop refuses to give up a copy of so many keys for sources that may have lost their data, or be others.
 func mayDrop(sources []*source, positions map[string]position, copied int64) error {
-	const choices = "the copy is kept: open the cluster with it using --end, or start over with --replace"
+	choices := fmt.Errorf("the copy is kept: open the cluster with it using %w, or start over with %w", advice.EndImport, advice.Replace)
 	var total int64
 	for _, s := range sources {
 		total += s.info.Keys()
@@ -90,9 +92,9 @@ func mayDrop(sources []*source, positions map[string]position, copied int64) err
 		switch p := positions[s.name]; {
 		case copied == 0 || p.PassedBy(s.info):
 		case p.Address != "" && p.Address != s.Address && p.History != s.info["master_replid2"]: // a promoted replica may have been behind the copy
-			return refusef("the cluster has a copy of %q, but %v has different data; %s", p.Address, s.Server, choices)
+			return refusef("the cluster has a copy of %q, but %v has different data; %w", p.Address, s.Server, choices)
 		case 2*total < copied || 2*s.info.Keys() < p.Keys:
-			return refusef("source %v came back with %d keys, less than half of what it had; %s", s.Server, s.info.Keys(), choices)
+			return refusef("source %v came back with %d keys, less than half of what it had; %w", s.Server, s.info.Keys(), choices)
 		}
 	}
 	return nil

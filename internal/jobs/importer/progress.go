@@ -41,6 +41,7 @@ type Progress struct {
 	LagBytes              int64  // of the sources' streams that are not committed
 	Skipped               int64  // keys and other things left out
 	Problem               string // what is being waited out
+	Cause                 error  // Problem as an error, for an advice.Wording
 }
 
 // String is one line for people.
@@ -98,20 +99,20 @@ type meter struct {
 	mu       sync.Mutex
 	sources  []*source // nil between attempts
 	phase    Phase     // "": as the sources are
-	problems map[string]string
+	problems map[string]error
 }
 
 func (m *meter) start(sources []*source) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.sources, m.phase, m.problems = sources, "", map[string]string{}
+	m.sources, m.phase, m.problems = sources, "", map[string]error{}
 	m.begun.Store(true)
 }
 
 func (m *meter) interrupted(err error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.sources, m.phase, m.problems = nil, "", map[string]string{"": err.Error()}
+	m.sources, m.phase, m.problems = nil, "", map[string]error{"": err}
 }
 
 func (m *meter) setPhase(p Phase) {
@@ -125,14 +126,17 @@ func (m *meter) problem(part string, err error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if delete(m.problems, part); err != nil {
-		m.problems[part] = err.Error()
+		m.problems[part] = err
 	}
 }
 
 func (m *meter) now() Progress {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	p := Progress{Phase: PhaseFollowing, Bytes: m.bytes.Load(), Problem: strings.Join(slices.Sorted(maps.Values(m.problems)), "; ")}
+	p := Progress{Phase: PhaseFollowing, Bytes: m.bytes.Load(), Cause: joinProblems(m.problems)}
+	if p.Cause != nil {
+		p.Problem = p.Cause.Error()
+	}
 	if m.sources == nil {
 		p.Phase = PhaseConnecting
 	}
@@ -150,6 +154,20 @@ func (m *meter) now() Progress {
 	}
 	p.Phase = cmp.Or(m.phase, p.Phase)
 	return p
+}
+
+// joinProblems returns one error of a single line, in a stable order. It is nil if there is no problem.
+func joinProblems(problems map[string]error) error {
+	byText := func(a, b error) int { return strings.Compare(a.Error(), b.Error()) }
+	all := slices.SortedFunc(maps.Values(problems), byText)
+	if len(all) == 0 {
+		return nil
+	}
+	joined := all[0]
+	for _, err := range all[1:] {
+		joined = fmt.Errorf("%w; %w", joined, err)
+	}
+	return joined
 }
 
 // report tells of the progress until ctx ends, and once more.

@@ -11,6 +11,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/redoubtdb/redoubt/internal/base/advice"
 	"github.com/redoubtdb/redoubt/internal/base/printable"
 	"github.com/redoubtdb/redoubt/internal/base/respreply"
 	"github.com/redoubtdb/redoubt/internal/jobs/importer/wire"
@@ -51,7 +52,7 @@ func (s Server) connect(ctx context.Context) (*wire.Conn, error) {
 		nc, err = new(net.Dialer).DialContext(greeting, "tcp", s.Address)
 	}
 	if _, ok := errors.AsType[*tls.CertificateVerificationError](err); ok {
-		return nil, refusef("%w; check the host name, or specify the CA that signed its certificate (--from-ca, --to-ca)", err)
+		return nil, refusef("%w; check the host name, or specify the CA that signed its certificate (%w)", err, advice.CAOptions)
 	}
 	if err != nil {
 		return nil, err
@@ -78,14 +79,14 @@ func (s Server) logIn(conn *wire.Conn) error {
 	case code == "NOPERM":
 		return nil
 	case code == "NOAUTH":
-		return refusef("it requires a password: give it as redis://:password@host, or in a file")
+		return refusef("it requires a password%w", advice.GivePassword)
 	case args[0] == "AUTH" && wire.Refused(err) && code != "DENIED":
-		advice := "a password alone is written redis://:password@host"
-		if s.Password != strings.TrimSpace(s.Password) {
-			advice = "the password begins or ends with white space, which counts as part of it"
-		}
 		// Not in the server's words: one that does not know AUTH repeats its arguments.
-		return refusef("it rejected the user name or password (%.20s); %s", printable.Line(code), advice)
+		rejected := fmt.Sprintf("it rejected the user name or password (%.20s)", printable.Line(code))
+		if s.Password != strings.TrimSpace(s.Password) {
+			return refusef("%s; the password begins or ends with white space, which counts as part of it", rejected)
+		}
+		return refusef("%s%w", rejected, advice.PasswordSyntax)
 	case s.TLS == nil && s.Dial == nil && (errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET) || errors.Is(err, net.ErrClosed)):
 		return fmt.Errorf("no reply (%w); if the server uses TLS, its URL must begin with rediss://", err)
 	}

@@ -12,6 +12,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/redoubtdb/redoubt/internal/base/advice"
 	"github.com/redoubtdb/redoubt/internal/base/backoff"
 	"github.com/redoubtdb/redoubt/internal/base/respreply"
 	"github.com/redoubtdb/redoubt/internal/jobs/importer/wire"
@@ -137,7 +138,7 @@ func (a *attempt) trySwitch(ctx context.Context, budget time.Duration) (r Result
 	defer time.AfterFunc(endTimeout, func() { cancel(context.DeadlineExceeded) }).Stop()
 	if err := each(all, func(s *stopped) error { return s.checkStill(ctx) }); err != nil {
 		return Result{}, true, refusef("the cluster is open and has all writes up to the pause, but later ones may be missing: %w; "+
-			"if applications still write to the source, import again with --replace. To release a source that is paused, send it CLIENT UNPAUSE", err)
+			"if applications still write to the source, import again with %w. To release a source that is paused, send it CLIENT UNPAUSE", err, advice.Replace)
 	}
 	r.Switched, r.Waited = true, time.Since(began)
 	r.Notes = retireAll(all, a.Pause)

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/redoubtdb/redoubt/internal/base/advice"
 	"github.com/redoubtdb/redoubt/internal/base/backoff"
 	"github.com/redoubtdb/redoubt/internal/region/mirror"
 	"github.com/redoubtdb/redoubt/internal/region/pairing"
@@ -93,9 +94,9 @@ func (r *Region) checkSides(ctx context.Context, v pairing.View) error {
 	}
 	switch owner, err := s3segments.NewShard(r.cfg.Other, 0).Owner(ctx); {
 	case err != nil:
-		return fmt.Errorf("%w; %s", err, withoutSource)
+		return fmt.Errorf("%w; %w", err, errWithoutSource)
 	case owner == nil:
-		return pairing.Refuse("%s has no cluster; a standby needs the same cluster name as its source; %s", r.cfg.Other.URL(""), withoutSource)
+		return pairing.Refuse("%s has no cluster; a standby needs the same cluster name as its source; %w", r.cfg.Other.URL(""), errWithoutSource)
 	}
 	switch other, err := mirror.HoldsOther(ctx, c.Store, r.cfg.Other); {
 	case err != nil:
@@ -149,7 +150,7 @@ func (r *Region) fill(ctx context.Context, o Options, peer *pairing.Record) erro
 				return err
 			}
 		}
-		o.report("waiting for the first copy; the primary region must run `redoubt mirror` to this region's bucket")
+		o.report("waiting for the first copy; the primary region must " + o.Wording.Of(advice.RunMirror) + " to this region's bucket")
 		if err := backoff.Sleep(ctx, createPoll); err != nil {
 			return err
 		}

@@ -3,15 +3,17 @@ package region
 import (
 	"context"
 	"crypto/rand"
+	"fmt"
 	"slices"
 	"strings"
 	"time"
 
+	"github.com/redoubtdb/redoubt/internal/base/advice"
 	"github.com/redoubtdb/redoubt/internal/region/mirror"
 	"github.com/redoubtdb/redoubt/internal/region/pairing"
 )
 
-const withoutSource = "if the source is gone for good, use --from-mirror"
+var errWithoutSource = fmt.Errorf("if the source is gone for good, %w", advice.AdoptMirror)
 
 // AdoptMirror creates a standby from the mirror in this region's bucket alone, for a source that is lost or deleted.
 // The standby is outside any pair, and Promote makes it an independent cluster. It can be repeated. Error: ErrRefused.

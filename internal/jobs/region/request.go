@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/redoubtdb/redoubt/internal/base/advice"
 	"github.com/redoubtdb/redoubt/internal/base/backoff"
 	"github.com/redoubtdb/redoubt/internal/region/mirror"
 	"github.com/redoubtdb/redoubt/internal/region/pairing"
@@ -23,6 +24,8 @@ type Options struct {
 	Timeout time.Duration
 	// Progress is told what the request is doing. It may be nil.
 	Progress func(string)
+	// Wording is that of the advice which Progress gets.
+	Wording advice.Wording
 	// Warn gets the findings in spite of which a switchover is requested. It may be nil.
 	Warn func(fitness.Findings)
 	// AllowKeyLoss promotes a standby that will evict keys.

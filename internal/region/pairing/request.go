@@ -9,15 +9,15 @@ import (
 // ErrRefused matches a request that the region's state does not allow.
 var ErrRefused = errors.New("the region's state does not allow this")
 
-type refusal string
+type refusal struct{ error }
 
-func (r refusal) Error() string        { return string(r) }
+func (r refusal) Unwrap() error        { return r.error }
 func (r refusal) Is(target error) bool { return target == ErrRefused }
 
 // Refuse returns an error that matches ErrRefused.
-func Refuse(format string, args ...any) error { return refusal(fmt.Sprintf(format, args...)) }
+func Refuse(format string, args ...any) error { return refusal{fmt.Errorf(format, args...)} }
 
-const errUnpaired = refusal("the cluster is not paired with another region; see `redoubt standby create --help`")
+var errUnpaired = Refuse("the cluster is not paired with another region; see `redoubt standby create --help`")
 
 // Side is a region that is being paired.
 type Side struct {

@@ -20,6 +20,7 @@ import (
 	"golang.org/x/sync/errgroup"
 	"golang.org/x/sync/semaphore"
 
+	"github.com/redoubtdb/redoubt/internal/base/advice"
 	"github.com/redoubtdb/redoubt/internal/base/backoff"
 	"github.com/redoubtdb/redoubt/internal/base/respreply"
 	"github.com/redoubtdb/redoubt/internal/jobs/importer/wire"
@@ -34,10 +35,10 @@ const (
 
 // What ends a Session, beside refusals of the cluster.
 var (
-	ErrNotEmpty   = errors.New("the cluster has data: import into an empty cluster, or add --replace to delete its data")
+	ErrNotEmpty   = fmt.Errorf("the cluster has data: import into an empty cluster, or add %w to delete its data", advice.Replace)
 	ErrNoImport   = errors.New("no import is in progress in the cluster: it was switched or ended, or never started")
 	ErrTakenOver  = errors.New("another importer has taken over this import")
-	ErrResharding = errors.New("the cluster is being resharded: wait for the resharding to end, or cancel it, and then import")
+	ErrResharding = fmt.Errorf("the cluster is being resharded%w", advice.AwaitResharding)
 	// ErrExporting says that no import can begin while an export has stopped writes.
 	ErrExporting = errors.New("an export has stopped the cluster's writes (EXPORTING): to import into it, first run `redoubt export --cluster NAME --resume-writes`")
 	errLost      = errors.New("the cluster's import position has changed unexpectedly")
