@@ -88,7 +88,7 @@ func TestRealProviderAppliesExamples(t *testing.T) {
 	}
 }
 
-// The changes that this test allows are those that docs/operating/upgrading.md and CHANGELOG.md announce.
+// The changes that this test allows are those that CHANGELOG.md and the upgrade notes of release 880de4ed announce.
 func TestRealProviderUpgradesInPlace(t *testing.T) {
 	t.Parallel()
 	const earlier = "fe63f3a"
