@@ -53,7 +53,7 @@ func CheckJoin(t *Topology, joining []int, nodes []NodeInfo) error {
 				nodes[remote].Shard, nodes[remote].Cluster.Etcd, n.ID, n.Version)
 		}
 	}
-	primaries := slices.DeleteFunc(slices.Clone(nodes), func(n NodeInfo) bool { return !t.Has(n.Shard) || n.Role != "primary" })
+	primaries := slices.DeleteFunc(slices.Clone(nodes), func(n NodeInfo) bool { return !t.Has(n.Shard) || n.Role != RolePrimary })
 	for _, n := range nodes {
 		if !slices.Contains(joining, n.Shard) {
 			continue
@@ -72,7 +72,7 @@ func CheckJoin(t *Topology, joining []int, nodes []NodeInfo) error {
 // checkParameters requires that a new primary has the parameters of one of the others. CONFIG SET changes one node,
 // so those may differ among themselves.
 func checkParameters(n NodeInfo, primaries []NodeInfo) (err error) {
-	if n.Role != "primary" {
+	if n.Role != RolePrimary {
 		return nil
 	}
 	own := sharedParameters(n)

@@ -93,6 +93,13 @@ type storedLeader struct {
 	EpochBase *int64 `json:"epoch_base,omitempty"`
 }
 
+// The roles that a node registers.
+const (
+	RoleLoading = "loading"
+	RoleReplica = "replica"
+	RolePrimary = "primary"
+)
+
 // NodeInfo is what a node says of itself under nodes/<id>.
 type NodeInfo struct {
 	ID         string `json:"id"`
@@ -101,7 +108,7 @@ type NodeInfo struct {
 	Sentinel   string `json:"sentinel,omitempty"`    // where it answers as a Redis Sentinel does; empty: nowhere
 	AZ         string `json:"az"`
 	Shard      int    `json:"shard"`
-	Role       string `json:"role"`               // primary, replica or loading
+	Role       string `json:"role"`               // RolePrimary, RoleReplica or RoleLoading
 	Applied    uint64 `json:"applied"`            // seq of the last entry applied
 	Dropped    uint64 `json:"dropped,omitempty"`  // seq that was committed when it last had to drop its data
 	Version    string `json:"version,omitempty"`  // of the redoubt program

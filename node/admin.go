@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
+	"github.com/redoubtdb/redoubt/internal/buildinfo"
 	"github.com/redoubtdb/redoubt/node/internal/ops/admin"
 	"github.com/redoubtdb/redoubt/node/keyspace"
 	"github.com/redoubtdb/redoubt/snapshot"
@@ -21,7 +22,7 @@ type host struct{ *Node }
 func (n *Node) newAdmin() *admin.Admin {
 	return admin.New(host{n}, n.engine, n.server, n.defrag, admin.Config{
 		Cluster: n.cfg.Cluster, NodeID: n.cfg.NodeID, Zone: n.cfg.AZ, Shard: n.cfg.Shard,
-		Version: Version(), Debug: n.settings.debug, Logger: n.log,
+		Version: buildinfo.Version(), Debug: n.settings.debug, Logger: n.log,
 	})
 }
 
@@ -99,7 +100,7 @@ func (h host) Rebuild() (*keyspace.Keyspace, error) {
 		}
 		upTo = p.progress.Committed()
 	}
-	repo := snapshot.Open(n.store, n.cfg.Cluster, snapshot.Options{Version: Version(), Logger: n.log, Keyspace: *limits, Keys: n.encryption.keys})
+	repo := snapshot.Open(n.store, n.cfg.Cluster, snapshot.Options{Version: buildinfo.Version(), Logger: n.log, Keyspace: *limits, Keys: n.encryption.keys})
 	l, err := repo.LoadTo(ctx, snapshot.Source{Shard: n.cfg.Shard, Head: n.shard}, upTo)
 	if err != nil {
 		return nil, err

@@ -5,7 +5,6 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/redoubtdb/redoubt/internal/base/memlimit"
 	"github.com/redoubtdb/redoubt/node/internal/server"
 	"github.com/redoubtdb/redoubt/s3segments"
 )
@@ -30,7 +29,3 @@ func clientsWithin(files uint64) int64 {
 	reserved := uint64(reservedFiles + s3segments.MaxConnections(files) - s3segments.MinConnections)
 	return int64(max(1, min(files, math.MaxInt32)-min(files, reserved)))
 }
-
-// AvailableMemory is how many bytes this process may use: the machine's memory, or less
-// if a cgroup (of a container or a systemd unit) or GOMEMLIMIT says so.
-func AvailableMemory() int64 { return memlimit.Available() }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
+	"github.com/redoubtdb/redoubt/internal/buildinfo"
 	"github.com/redoubtdb/redoubt/internal/crypto/keyring"
 	"github.com/redoubtdb/redoubt/internal/crypto/masterkey"
 	"github.com/redoubtdb/redoubt/node/command"
@@ -68,7 +69,7 @@ func (n *Node) loadOnce(ctx context.Context) error {
 	if err := prepareLogins(ctx, &n.cfg, n.shard, n.encryption.ring, n.engine); err != nil {
 		return err
 	}
-	repo := snapshot.Open(n.store, n.cfg.Cluster, snapshot.Options{Version: Version(), Logger: n.log, Keys: n.encryption.keys})
+	repo := snapshot.Open(n.store, n.cfg.Cluster, snapshot.Options{Version: buildinfo.Version(), Logger: n.log, Keys: n.encryption.keys})
 	if err := n.checkNotRemoved(ctx, repo); err != nil {
 		return err
 	}

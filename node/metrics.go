@@ -5,6 +5,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/redoubtdb/redoubt/internal/buildinfo"
 	"github.com/redoubtdb/redoubt/internal/history/verdict"
 	"github.com/redoubtdb/redoubt/node/internal/memory/defrag"
 	"github.com/redoubtdb/redoubt/node/internal/ops/metrics"
@@ -19,7 +20,7 @@ func NewStoreMetrics(r prometheus.Registerer) s3segments.Observer { return metri
 func (n *Node) newMetrics() *metrics.Metrics {
 	return metrics.New(n.cfg.Metrics, metrics.Config{
 		Cluster: n.cfg.Cluster, NodeID: n.cfg.NodeID, Zone: n.cfg.AZ, Shard: n.cfg.Shard,
-		Version: Version(), HeadLimit: n.cfg.HeadLimit, TLS: n.cfg.TLS.Listen != "",
+		Version: buildinfo.Version(), HeadLimit: n.cfg.HeadLimit, TLS: n.cfg.TLS.Listen != "",
 	}, metrics.Env{
 		View:              n.engine.Published,
 		Health:            &n.engine.Health,

@@ -15,7 +15,7 @@ import (
 	"github.com/redoubtdb/redoubt/internal/base/memlimit"
 	"github.com/redoubtdb/redoubt/internal/history/rescue"
 	"github.com/redoubtdb/redoubt/internal/history/snapsocket"
-	"github.com/redoubtdb/redoubt/internal/telemetry/condition"
+	"github.com/redoubtdb/redoubt/internal/telemetry/insight"
 	"github.com/redoubtdb/redoubt/node/internal/cluster"
 	"github.com/redoubtdb/redoubt/node/internal/coord/kept"
 	"github.com/redoubtdb/redoubt/node/internal/coord/membership"
@@ -335,7 +335,7 @@ func (n *Node) Close() error {
 		errs = append(errs, n.server.Close())
 		// No health check can ask this node any more, and its log may be deleted with it. Its exit is reported.
 		if dropped := n.server.DroppedWrites() - droppedBefore; dropped > 0 {
-			errs = append(errs, fmt.Errorf("%s (connections closed: %d), so a popped job may be lost", condition.DroppedAtShutdown, dropped))
+			errs = append(errs, fmt.Errorf("%s (connections closed: %d), so a popped job may be lost", insight.DroppedAtShutdown, dropped))
 		}
 		n.closeErr = errors.Join(errs...)
 		n.admin.Wait()

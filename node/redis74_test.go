@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/redoubtdb/redoubt/internal/buildinfo"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 	"github.com/redoubtdb/redoubt/node/command/commandtest"
 )
@@ -59,8 +60,8 @@ func TestAllOfTheVersionIsThere(t *testing.T) {
 	t.Parallel()
 	addr := testenv.Redis74.Start(t).Addr
 	theirs, ours := commandtest.Dial(t, addr), commandtest.Dial(t, startNode(t, nil).Addr())
-	if got := documentOf(replyOf(t, theirs, "HELLO"))["version"].Text; minorVersion(got) != minorVersion(RedisVersion) {
-		t.Fatalf("a node says %s and is compared with %s", RedisVersion, got)
+	if got := documentOf(replyOf(t, theirs, "HELLO"))["version"].Text; minorVersion(got) != minorVersion(buildinfo.RedisVersion) {
+		t.Fatalf("a node says %s and is compared with %s", buildinfo.RedisVersion, got)
 	}
 	for _, name := range slices.Sorted(maps.Keys(documentsOf(t, addr))) {
 		if Table().Find([]byte(name)) == nil {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
+	"github.com/redoubtdb/redoubt/internal/buildinfo"
 	"github.com/redoubtdb/redoubt/internal/cadence"
 	"github.com/redoubtdb/redoubt/internal/storage/level"
 	"github.com/redoubtdb/redoubt/node/internal/engine"
@@ -160,7 +161,7 @@ func (n *Node) describe() etcdfence.NodeInfo {
 		UnreadUsers: n.unreadUsers.Load(), Encryption: n.describeEncryption(), Placement: n.describePlacement(),
 		LogRetention: n.settings.retention(), LogRetentionSize: n.cfg.Snapshots.Retention.MaxBytes, ObjectStorage: n.objectStorageState(), Cluster: n.describeCluster(),
 		ID: n.cfg.NodeID, Address: n.announce.any, TLSAddress: n.announce.tls, Sentinel: n.sentinelAt, AZ: n.cfg.AZ, Shard: n.cfg.Shard,
-		Role: role.String(), Applied: n.committedSeq(), Dropped: dropped, Version: Version(), Reads: level.Newest, Key: n.identity.Key(), Relayed: true, Observed: true, Started: n.engine.Started(), Updated: n.clock.Wall(time.Now()).UTC(),
+		Role: role.String(), Applied: n.committedSeq(), Dropped: dropped, Version: buildinfo.Version(), Reads: level.Newest, Key: n.identity.Key(), Relayed: true, Observed: true, Started: n.engine.Started(), Updated: n.clock.Wall(time.Now()).UTC(),
 	}
 }
 

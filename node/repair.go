@@ -7,6 +7,7 @@ import (
 
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/base/memlimit"
+	"github.com/redoubtdb/redoubt/internal/buildinfo"
 	"github.com/redoubtdb/redoubt/internal/history/verdict"
 	"github.com/redoubtdb/redoubt/internal/slot"
 	"github.com/redoubtdb/redoubt/internal/storage/autosnap"
@@ -85,7 +86,7 @@ func openForRepair(ctx context.Context, n *Node, may func(context.Context) error
 		source.Slots = t.Shard(n.cfg.Shard).Initial.String()
 	}
 	return snapshot.Repair{Source: source, Repo: snapshot.Open(n.store, n.cfg.Cluster, snapshot.Options{
-		Version: Version(), Logger: n.log, Keys: n.encryption.keys, Encrypt: n.cfg.EncryptSnapshots,
+		Version: buildinfo.Version(), Logger: n.log, Keys: n.encryption.keys, Encrypt: n.cfg.EncryptSnapshots,
 		Parallel: 2, Prefetch: repairBuffer, MergeMemory: repairBuffer, LargestEntry: n.entrySizes.LargestAfter,
 		// What cannot be divided may exceed GOMEMLIMIT. Resizing the node instead would restart it, and lose its version.
 		HasRoom: func(bytes int64) bool {

@@ -6,7 +6,7 @@ import (
 	"net"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
-	"github.com/redoubtdb/redoubt/node/internal/engine"
+	"github.com/redoubtdb/redoubt/internal/buildinfo"
 	"github.com/redoubtdb/redoubt/node/internal/server/sentinel"
 )
 
@@ -36,7 +36,7 @@ func (n *Node) startSentinel() error {
 	cfg := sentinel.Config{
 		Name: n.cfg.Cluster, NodeID: n.cfg.NodeID, Cluster: (*sentinelView)(n),
 		Listener: ln, Plain: n.listening.Plain != nil, Handshake: n.cfg.TLS.Handshake,
-		Lease: n.cfg.LeaseTTL, Version: engine.RedisVersion, MaxClients: int(n.cfg.sentinelClients()), Logger: n.log,
+		Lease: n.cfg.LeaseTTL, Version: buildinfo.RedisVersion, MaxClients: int(n.cfg.sentinelClients()), Logger: n.log,
 	}
 	if n.listening.Files != nil {
 		cfg.TLS = func() *tls.Config { return n.listening.Files.Config() }

@@ -12,6 +12,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/redoubtdb/redoubt/internal/base/memlimit"
 	"github.com/redoubtdb/redoubt/internal/config"
 	"github.com/redoubtdb/redoubt/internal/crypto/tlsfiles"
 	"github.com/redoubtdb/redoubt/internal/storage/autosnap"
@@ -82,7 +83,7 @@ func newSettings(c *Config, ln server.Listeners, e *engine.Engine, log *slog.Log
 	s.ClientFiles = mostClients() - c.sentinelClients()
 	s.clusterEnabled = c.ClusterEnabled
 	s.announced.Store(&cluster.Endpoint{})
-	s.Memory, s.Engine = AvailableMemory(), &e.Limits
+	s.Memory, s.Engine = memlimit.Available(), &e.Limits
 	e.Limits.Reply = s.ReplyLimit
 	e.Limits.Process.Store(s.Memory)
 	e.Limits.Script.Store(min(engine.MaxScriptMemory, s.Memory/8))

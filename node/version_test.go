@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/redoubtdb/redoubt/internal/buildinfo"
 	"github.com/redoubtdb/redoubt/node/command/commandtest"
 )
 
@@ -12,7 +13,7 @@ func TestInfoForClients(t *testing.T) {
 	n := startNode(t, nil)
 	c := commandtest.Dial(t, n.Addr())
 	for request, fields := range map[string][]string{
-		"info server":  {"redis_version:" + RedisVersion, "redis_git_sha1:", "redis_git_dirty:"},
+		"info server":  {"redis_version:" + buildinfo.RedisVersion, "redis_git_sha1:", "redis_git_dirty:"},
 		"info cluster": {"# Cluster\r\ncluster_enabled:0\r\n"},
 		"info":         {"redis_git_sha1:", "cluster_enabled:0\r\n"},
 	} {

@@ -8,9 +8,9 @@ import (
 	"github.com/redoubtdb/redoubt/control/reconcile"
 	"github.com/redoubtdb/redoubt/internal/base/diskspace"
 	"github.com/redoubtdb/redoubt/internal/base/memlimit"
+	"github.com/redoubtdb/redoubt/internal/buildinfo"
 	"github.com/redoubtdb/redoubt/internal/storage/autosnap"
 	"github.com/redoubtdb/redoubt/internal/storage/level"
-	"github.com/redoubtdb/redoubt/node"
 	"github.com/redoubtdb/redoubt/snapshot"
 )
 
@@ -21,7 +21,7 @@ func NewPool(id string, cfg Config) *spread.Pool {
 
 func newPool(id string, cfg Config, free func() spread.Room) *spread.Pool {
 	return spread.New(spread.Config{
-		ID: id, Version: fmt.Sprint(node.Version(), "/", level.Newest), Etcd: cfg.Etcd, Logger: New(cfg).log, Free: free,
+		ID: id, Version: fmt.Sprint(buildinfo.Version(), "/", level.Newest), Etcd: cfg.Etcd, Logger: New(cfg).log, Free: free,
 		Execute: func(ctx context.Context, f reconcile.Fence, t spread.Task) ([]byte, error) {
 			// A helper knows neither of a halt nor of a pending restore, so it must not clean up.
 			if !onlyCreates(t.Args) {

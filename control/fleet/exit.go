@@ -3,7 +3,7 @@ package fleet
 import (
 	"strings"
 
-	"github.com/redoubtdb/redoubt/internal/telemetry/condition"
+	"github.com/redoubtdb/redoubt/internal/telemetry/insight"
 )
 
 // DroppedReplies returns what a node has said about the replies that it dropped while it was stopping. It is "" if
@@ -13,7 +13,7 @@ func (e *Exit) DroppedReplies() string {
 		return ""
 	}
 	for _, line := range e.Log {
-		if why := strings.TrimPrefix(line, "redoubt: "); strings.HasPrefix(why, condition.DroppedAtShutdown) {
+		if why := strings.TrimPrefix(line, "redoubt: "); strings.HasPrefix(why, insight.DroppedAtShutdown) {
 			return why
 		}
 	}

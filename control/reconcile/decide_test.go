@@ -16,6 +16,7 @@ import (
 	"github.com/redoubtdb/redoubt/control/spec"
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/telemetry/condition"
+	"github.com/redoubtdb/redoubt/internal/telemetry/insight"
 )
 
 var noon = time.Date(2026, 3, 4, 12, 0, 0, 0, time.UTC)
@@ -615,7 +616,7 @@ func TestDeletionIsLeftToThePassThatSeesIt(t *testing.T) {
 }
 
 func TestRemovedNodeLeavesAnEventIfItDroppedReplies(t *testing.T) {
-	for why, want := range map[string]bool{condition.DroppedAtShutdown: true, "another error": false} {
+	for why, want := range map[string]bool{insight.DroppedAtShutdown: true, "another error": false} {
 		d := Decide(scene(2, func(in *Input) {
 			gone := &in.Assigned[2]
 			gone.Goal, in.Nodes = fleet.Stop, in.Nodes[:2]

@@ -22,8 +22,9 @@ import (
 	"github.com/redoubtdb/redoubt/control/token"
 	"github.com/redoubtdb/redoubt/control/wire"
 	"github.com/redoubtdb/redoubt/internal/base/bytesize"
+	"github.com/redoubtdb/redoubt/internal/base/memlimit"
+	"github.com/redoubtdb/redoubt/internal/buildinfo"
 	"github.com/redoubtdb/redoubt/internal/crypto/tlsfiles"
-	"github.com/redoubtdb/redoubt/node"
 	"github.com/redoubtdb/redoubt/node/endpoint"
 	"github.com/redoubtdb/redoubt/s3segments"
 )
@@ -77,7 +78,7 @@ func (d *Dev) startControl(ctx context.Context) error {
 
 // startRelay holds the endpoints here: all hosts are this machine.
 func (d *Dev) startRelay() (err error) {
-	if d.control.relay, err = relay.Open(endpoint.Config{ID: "laptop", Bind: loopback, Version: node.Version(), Etcd: d.etcd.client, Logger: d.cfg.Logger}); err != nil {
+	if d.control.relay, err = relay.Open(endpoint.Config{ID: "laptop", Bind: loopback, Version: buildinfo.Version(), Etcd: d.etcd.client, Logger: d.cfg.Logger}); err != nil {
 		return fmt.Errorf("dev: endpoints: %w", err)
 	}
 	d.control.relay.Keys = d.keys.wrap
@@ -95,10 +96,10 @@ func (d *Dev) startAgents(ctx context.Context, env []string) error {
 		first := d.cfg.FirstNodePort + i*ports
 		host := "laptop-" + az
 		a, err := agent.Open(agent.Config{
-			HostID: host, AZ: az, Address: loopback, Memory: bytesize.Size(node.AvailableMemory()) / 2 / bytesize.Size(len(zones)),
+			HostID: host, AZ: az, Address: loopback, Memory: bytesize.Size(memlimit.Available()) / 2 / bytesize.Size(len(zones)),
 			FirstPort: first, LastPort: first + ports - 1,
 			FirstEndpointPort: d.cfg.FirstNodePort, LastEndpointPort: d.cfg.LastNodePort, EndpointsHeld: true, Dir: filepath.Join(d.cfg.Dir, hostsDir, az),
-			Engines: agent.Engines{Own: d.cfg.Program, OwnVersion: engineVersion}, Version: node.Version(),
+			Engines: agent.Engines{Own: d.cfg.Program, OwnVersion: engineVersion}, Version: buildinfo.Version(),
 			Etcd: d.etcd.client, NodeFlags: d.nodeFlags(), NodeEnv: env, Keys: d.keys.wrap, OpenStore: d.openClusterStore,
 			// Without this process there is no etcd: what it leaves running is of no use.
 			StopNodes: true, EndLeft: true, NoGroups: true,

@@ -17,6 +17,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
+	"github.com/redoubtdb/redoubt/internal/buildinfo"
 	"github.com/redoubtdb/redoubt/internal/dev/objectserver"
 	"github.com/redoubtdb/redoubt/internal/jobs/recovery"
 	"github.com/redoubtdb/redoubt/internal/telemetry/audit"
@@ -109,7 +110,7 @@ func (d *Dev) start(ctx context.Context) error {
 	if err := removeEndpoints(d.cfg.Dir); err != nil {
 		return fmt.Errorf("dev: %w", err)
 	}
-	d.endpoints = Endpoints{PID: os.Getpid(), Started: time.Now().UTC(), Version: node.Version(), Cluster: Cluster}
+	d.endpoints = Endpoints{PID: os.Getpid(), Started: time.Now().UTC(), Version: buildinfo.Version(), Cluster: Cluster}
 	d.endpoints.EncryptionKey, d.endpoints.EncryptSnapshots = d.keys.specs, d.cfg.EncryptSnapshots
 	for _, step := range []func(context.Context) error{
 		d.startPrivate, d.startAudit, d.startS3, d.startEtcd,

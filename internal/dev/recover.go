@@ -4,10 +4,10 @@ import (
 	"context"
 	"fmt"
 
+	"github.com/redoubtdb/redoubt/internal/buildinfo"
 	"github.com/redoubtdb/redoubt/internal/crypto/keyring"
 	"github.com/redoubtdb/redoubt/internal/history/clusterlog"
 	"github.com/redoubtdb/redoubt/internal/jobs/recovery"
-	"github.com/redoubtdb/redoubt/node"
 	"github.com/redoubtdb/redoubt/snapshot"
 )
 
@@ -85,7 +85,7 @@ func (d *Dev) recovery() recovery.Cluster {
 
 func (d *Dev) repo() *snapshot.Repo {
 	return snapshot.Open(d.store, Cluster, snapshot.Options{
-		Version: node.Version(), Logger: d.cfg.Logger, Keys: keyring.New(d.keys.master, d.store, Cluster), Encrypt: d.cfg.EncryptSnapshots,
+		Version: buildinfo.Version(), Logger: d.cfg.Logger, Keys: keyring.New(d.keys.master, d.store, Cluster), Encrypt: d.cfg.EncryptSnapshots,
 	})
 }
 

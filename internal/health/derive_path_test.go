@@ -123,8 +123,8 @@ func pathCases() []deriveCase {
 		}},
 
 		{"one dropped reply", "warning RepliesDropped shop", func(f *fixture) { f.primary.Vitals.DroppedWrites = 1 }},
-		{"dropped at a shutdown", "warning RepliesDropped shop", func(f *fixture) { f.replicaExited(time.Minute, condition.DroppedAtShutdown) }},
-		{"dropped at a shutdown long ago", "", func(f *fixture) { f.replicaExited(condition.DroppedReplyShown, condition.DroppedAtShutdown) }},
+		{"dropped at a shutdown", "warning RepliesDropped shop", func(f *fixture) { f.replicaExited(time.Minute, insight.DroppedAtShutdown) }},
+		{"dropped at a shutdown long ago", "", func(f *fixture) { f.replicaExited(condition.DroppedReplyShown, insight.DroppedAtShutdown) }},
 		{"another exit", "", func(f *fixture) { f.replicaExited(time.Minute, "x") }},
 		{"dropped before a failover", "warning RepliesDropped shop", func(f *fixture) {
 			v := f.cluster.Nodes[1].Answer.Vitals

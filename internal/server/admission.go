@@ -10,6 +10,7 @@ import (
 
 	"github.com/redoubtdb/redoubt/control/spec"
 	"github.com/redoubtdb/redoubt/internal/base/wallclock"
+	"github.com/redoubtdb/redoubt/internal/buildinfo"
 	"github.com/redoubtdb/redoubt/internal/server/etcdstate"
 	"github.com/redoubtdb/redoubt/internal/server/home"
 	"github.com/redoubtdb/redoubt/internal/server/peer"
@@ -17,7 +18,6 @@ import (
 	"github.com/redoubtdb/redoubt/internal/server/setup"
 	"github.com/redoubtdb/redoubt/internal/server/timing"
 	"github.com/redoubtdb/redoubt/internal/telemetry/audit"
-	"github.com/redoubtdb/redoubt/node"
 )
 
 // admission decides which machines may call this server, and which may join.
@@ -71,8 +71,8 @@ func (a admission) admit(ctx context.Context, r peer.JoinRequest) (w peer.Welcom
 	if err := cmp.Or(roster.CheckToken(ctx, a.etcd, r.Secret, a.clock.Agreed()), setup.CheckMachine(r.Machine)); err != nil {
 		return w, err
 	}
-	if spec.CompareEngines(r.Version, node.Version()) < 0 {
-		return w, roster.Refusef("this machine has Redoubt %s, and server %s has %s: install that version or a later one", r.Version, a.self.Name, node.Version())
+	if spec.CompareEngines(r.Version, buildinfo.Version()) < 0 {
+		return w, roster.Refusef("this machine has Redoubt %s, and server %s has %s: install that version or a later one", r.Version, a.self.Name, buildinfo.Version())
 	}
 	a.announceJoin(ctx, r.Machine)
 	if err := roster.Register(ctx, a.etcd, r.Machine); err != nil {

@@ -6,9 +6,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/redoubtdb/redoubt/internal/base/memlimit"
 	"github.com/redoubtdb/redoubt/internal/server/home"
 	"github.com/redoubtdb/redoubt/internal/server/setup"
-	"github.com/redoubtdb/redoubt/node"
 )
 
 func TestOptionsReachTheirProcesses(t *testing.T) {
@@ -46,7 +46,7 @@ func TestAgentOffersAllButTheReserve(t *testing.T) {
 	const reserve = 64 << 20 // leaves more than three quarters of any machine
 	var s services
 	args := s.agentArgs(home.State{Shared: home.Shared{MemoryReserve: reserve}})
-	want := fmt.Sprint("--memory=", setup.MemoryForNodes(node.AvailableMemory(), reserve))
+	want := fmt.Sprint("--memory=", setup.MemoryForNodes(memlimit.Available(), reserve))
 	if !slices.Contains(args, want) {
 		t.Errorf("%q lacks %s", args, want)
 	}

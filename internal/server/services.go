@@ -16,6 +16,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/redoubtdb/redoubt/control/fleet"
+	"github.com/redoubtdb/redoubt/internal/base/memlimit"
 	"github.com/redoubtdb/redoubt/internal/etcd/etcdwatch"
 	"github.com/redoubtdb/redoubt/internal/server/home"
 	"github.com/redoubtdb/redoubt/internal/server/login"
@@ -23,7 +24,6 @@ import (
 	"github.com/redoubtdb/redoubt/internal/server/roster"
 	"github.com/redoubtdb/redoubt/internal/server/setup"
 	"github.com/redoubtdb/redoubt/internal/server/timing"
-	"github.com/redoubtdb/redoubt/node"
 )
 
 // services are a machine's agent and control plane.
@@ -75,7 +75,7 @@ func (s *services) args(name string, state home.State, cert string, own map[stri
 
 func (s *services) agentArgs(state home.State) []string {
 	metrics, _, _ := setup.MetricsAddresses(state.Settings.MetricsListen)
-	memory := cmp.Or(int64(state.Settings.Memory), setup.MemoryForNodes(node.AvailableMemory(), state.Shared.MemoryReserve))
+	memory := cmp.Or(int64(state.Settings.Memory), setup.MemoryForNodes(memlimit.Available(), state.Shared.MemoryReserve))
 	return s.args("agent", state, home.HostCert, map[string]string{
 		"host-id": state.Self.Name, "az": state.Self.AZ, "address": state.Self.Address, "memory": strconv.FormatInt(memory, 10),
 		"no-clock-failover": "true", // see rolemove.DecidePrimary

@@ -18,6 +18,7 @@ import (
 	"github.com/redoubtdb/redoubt/control/agent"
 	"github.com/redoubtdb/redoubt/control/wire"
 	"github.com/redoubtdb/redoubt/internal/base/wallclock"
+	"github.com/redoubtdb/redoubt/internal/buildinfo"
 	"github.com/redoubtdb/redoubt/internal/crypto/pki"
 	"github.com/redoubtdb/redoubt/internal/etcd/etcdkeys"
 	"github.com/redoubtdb/redoubt/internal/etcd/etcdwatch"
@@ -39,7 +40,6 @@ import (
 	"github.com/redoubtdb/redoubt/internal/server/timing"
 	"github.com/redoubtdb/redoubt/internal/server/vitals"
 	"github.com/redoubtdb/redoubt/internal/telemetry/audit"
-	"github.com/redoubtdb/redoubt/node"
 	"github.com/redoubtdb/redoubt/s3segments"
 )
 
@@ -136,7 +136,7 @@ func Run(ctx context.Context, cfg Config) (err error) {
 	if err := s.startRevision(); err != nil {
 		return err
 	}
-	if s.engines, err = rollout.InstallEngine(s.dir, cfg.Program, node.Version()); err != nil {
+	if s.engines, err = rollout.InstallEngine(s.dir, cfg.Program, buildinfo.Version()); err != nil {
 		return err
 	}
 	if s.bucket, err = founding.Open(ctx, s.dir.StoreConfig(state.Shared)); err != nil {
@@ -210,7 +210,7 @@ func (s *supervisor) update(change func(*home.State)) error {
 }
 
 func (s *supervisor) publish(status roster.Status, problem error) {
-	status.Version, status.Started, status.Certificates, status.View, status.Left = node.Version(), s.started, s.expiry, s.state().View, s.left
+	status.Version, status.Started, status.Certificates, status.View, status.Left = buildinfo.Version(), s.started, s.expiry, s.state().View, s.left
 	if status.Problem = ""; problem != nil {
 		status.Problem = problem.Error()
 	}
@@ -280,7 +280,7 @@ func (s *supervisor) check(ctx context.Context, status *roster.Status) error {
 
 // replaceRelay stops a relay that belongs to an earlier version or etcd. The agent starts a new one.
 func (s *supervisor) replaceRelay() error {
-	want := fmt.Sprint(node.Version(), " ", s.state().View.Generation)
+	want := fmt.Sprint(buildinfo.Version(), " ", s.state().View.Generation)
 	if s.state().Relay == want {
 		return nil
 	}

@@ -6,7 +6,7 @@ import (
 	"strconv"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
-	"github.com/redoubtdb/redoubt/node/internal/engine"
+	"github.com/redoubtdb/redoubt/internal/buildinfo"
 	"github.com/redoubtdb/redoubt/node/internal/server/sentinel"
 )
 
@@ -21,7 +21,7 @@ func (c *held) tell() error {
 	}
 	cfg := sentinel.Config{
 		Name: c.cluster.Name, NodeID: c.h.cfg.ID, Cluster: (*told)(c), Listener: ln,
-		Plain: c.tls.Load() == nil, Version: engine.RedisVersion, Handshake: handshakeFor, Logger: c.log,
+		Plain: c.tls.Load() == nil, Version: buildinfo.RedisVersion, Handshake: handshakeFor, Logger: c.log,
 	}
 	if !cfg.Plain {
 		cfg.TLS = func() *tls.Config { return c.tls.Load() }

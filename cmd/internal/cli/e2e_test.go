@@ -24,6 +24,7 @@ import (
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/output"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/snapshotcmd"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/walcmd"
+	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/dev"
 	"github.com/redoubtdb/redoubt/internal/jobs/admin"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
@@ -405,7 +406,7 @@ func TestFailoverToOneOfSeveral(t *testing.T) {
 	nodes := d.Endpoints().Nodes
 	testenv.Eventually(t, testenv.Patience, "the replicas can take over", func(context.Context) error {
 		for _, n := range readJSON[admin.Status](t, "status", "--dir", dir).Shards[0].Nodes {
-			if n.Role == node.RoleLoading.String() {
+			if n.Role == etcdfence.RoleLoading {
 				return fmt.Errorf("%s is loading", n.ID)
 			}
 		}

@@ -28,7 +28,7 @@ import (
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/usage"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/verifycmd"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/walcmd"
-	"github.com/redoubtdb/redoubt/node"
+	"github.com/redoubtdb/redoubt/internal/buildinfo"
 )
 
 // The help lists commands in the order in which they are added, the most needed first.
@@ -47,7 +47,7 @@ enough: "redoubt status shop" or "redoubt status --cluster shop". Nodes that you
 hand also need --etcd and --store, which a command's --help-all describes.
 
 `+exit.Help)
-	root.Version = node.Version()
+	root.Version = buildinfo.Version()
 	root.SetVersionTemplate("redoubt {{.Version}}\n")
 	root.SilenceErrors, root.SilenceUsage = true, true
 	root.PersistentPreRun = keepLogFormat

@@ -13,8 +13,8 @@ import (
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/output"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/usage"
 	"github.com/redoubtdb/redoubt/control/agent"
+	"github.com/redoubtdb/redoubt/internal/buildinfo"
 	"github.com/redoubtdb/redoubt/internal/storage/level"
-	"github.com/redoubtdb/redoubt/node"
 )
 
 // versionReport is what `redoubt version` prints.
@@ -66,7 +66,7 @@ releases by that commit. For the versions of running nodes, use "redoubt status"
 	asJSON := output.AddJSONFlag(cmd)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		build, _ := debug.ReadBuildInfo()
-		v := versionReport{node.Version(), cmp.Or(releaseCommit, commitOf(build)), node.RedisVersion, int(level.Newest), runtime.Version(), runtime.GOOS + "/" + runtime.GOARCH, []string{agent.FeatureSharding, agent.FeatureDefaultUser}}
+		v := versionReport{buildinfo.Version(), cmp.Or(releaseCommit, commitOf(build)), buildinfo.RedisVersion, int(level.Newest), runtime.Version(), runtime.GOOS + "/" + runtime.GOARCH, []string{agent.FeatureSharding, agent.FeatureDefaultUser}}
 		if *asJSON {
 			return output.JSON(cmd.OutOrStdout(), v)
 		}

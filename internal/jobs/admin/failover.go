@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
-	"github.com/redoubtdb/redoubt/node"
 )
 
 // failoverPoll is how often Failover checks for the new primary.
@@ -90,7 +89,7 @@ func reachableSuccessor(nodes []etcdfence.NodeInfo, to string, unreachable func(
 	var reachable []etcdfence.NodeInfo
 	var refusal error
 	for _, n := range nodes {
-		if n.Role != node.RoleReplica.String() || to != "" && n.ID != to {
+		if n.Role != etcdfence.RoleReplica || to != "" && n.ID != to {
 			continue
 		}
 		if why := unreachable(n); why != "" {
@@ -121,7 +120,7 @@ func checkSuccessor(cluster string, nodes []etcdfence.NodeInfo, shard int, leade
 		others = append(others, n.ID)
 		if (to == "" || n.ID == to) && n.Clock.Outvoted() {
 			refused = append(refused, n.ClockProblem()+": correct it before the node becomes the primary")
-		} else if n.Role == node.RoleReplica.String() {
+		} else if n.Role == etcdfence.RoleReplica {
 			ready = append(ready, n.ID)
 		}
 	}
@@ -169,6 +168,6 @@ func awaitPrimary(ctx context.Context, fence *etcdfence.Shard, after int64) (*et
 func reportsPrimary(ctx context.Context, fence *etcdfence.Shard, id string) (bool, error) {
 	nodes, err := fence.Peers(ctx)
 	return slices.ContainsFunc(nodes, func(n etcdfence.NodeInfo) bool {
-		return n.ID == id && n.Role == node.RolePrimary.String()
+		return n.ID == id && n.Role == etcdfence.RolePrimary
 	}), err
 }

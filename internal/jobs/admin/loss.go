@@ -6,7 +6,6 @@ import (
 	"fmt"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
-	"github.com/redoubtdb/redoubt/node"
 )
 
 // Loss is a part of the sealed log that a starting node would need and not find in object storage.
@@ -46,11 +45,11 @@ func BestHolder(nodes []etcdfence.NodeInfo, shard int) *etcdfence.NodeInfo {
 	for i, n := range nodes {
 		switch {
 		case n.Shard != shard:
-		case n.Role == node.RolePrimary.String():
+		case n.Role == etcdfence.RolePrimary:
 			primary = &nodes[i]
-		case n.Role == node.RoleReplica.String() && n.Repair.Disputed:
+		case n.Role == etcdfence.RoleReplica && n.Repair.Disputed:
 			disputed = &nodes[i]
-		case n.Role == node.RoleReplica.String() && (replica == nil || n.Applied > replica.Applied):
+		case n.Role == etcdfence.RoleReplica && (replica == nil || n.Applied > replica.Applied):
 			replica = &nodes[i]
 		}
 	}

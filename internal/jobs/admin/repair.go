@@ -11,7 +11,6 @@ import (
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/base/backoff"
 	"github.com/redoubtdb/redoubt/internal/history/verdict"
-	"github.com/redoubtdb/redoubt/node"
 )
 
 const (
@@ -81,7 +80,7 @@ func (st repairState) halted() *etcdfence.NodeInfo {
 // copy of acknowledged writes, so a repair must not fall back to the log before the election is over.
 func (st repairState) electing() bool {
 	return st.Leader == nil && st.find(func(n etcdfence.NodeInfo) bool {
-		return n.Repair.Quarantine == "" && n.Role != node.RoleLoading.String()
+		return n.Repair.Quarantine == "" && n.Role != etcdfence.RoleLoading
 	}) != nil
 }
 
@@ -269,7 +268,7 @@ func (r repairRun) awaitRequest(ctx context.Context, request etcdfence.RepairReq
 func (r repairRun) confirm(ctx context.Context) error {
 	st, err := r.await(ctx, "waiting for the nodes to reload", func(st repairState) bool {
 		return st.halted() != nil || st.find(func(n etcdfence.NodeInfo) bool {
-			return n.Repair.Supported && n.Repair.ReloadAt.IsZero() && (n.Role == node.RoleLoading.String() || n.Repair.Quarantine != "" || n.Repair.Generation < st.record.Floor)
+			return n.Repair.Supported && n.Repair.ReloadAt.IsZero() && (n.Role == etcdfence.RoleLoading || n.Repair.Quarantine != "" || n.Repair.Generation < st.record.Floor)
 		}) == nil
 	})
 	if err == nil {

@@ -15,9 +15,9 @@ import (
 	apiclient "github.com/redoubtdb/redoubt/control/client"
 	"github.com/redoubtdb/redoubt/control/token"
 	"github.com/redoubtdb/redoubt/control/wire"
+	"github.com/redoubtdb/redoubt/internal/buildinfo"
 	"github.com/redoubtdb/redoubt/internal/server/home"
 	"github.com/redoubtdb/redoubt/internal/server/roster"
-	"github.com/redoubtdb/redoubt/node"
 )
 
 // Creator, followed by a machine's ID, is the creator of that machine's API token.
@@ -69,5 +69,5 @@ func OpenAPI(dir home.Dir, state home.State) (*apiclient.Client, error) {
 	if err != nil {
 		return nil, err
 	}
-	return apiclient.New(apiclient.Config{URL: state.APIURL(), TokenSource: apiclient.TokenFile(dir.Path(home.Token)), CA: ca, Direct: true, UserAgent: "redoubt-server/" + node.Version()})
+	return apiclient.New(apiclient.Config{URL: state.APIURL(), TokenSource: apiclient.TokenFile(dir.Path(home.Token)), CA: ca, Direct: true, UserAgent: "redoubt-server/" + buildinfo.Version()})
 }

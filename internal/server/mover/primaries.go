@@ -11,7 +11,6 @@ import (
 	"github.com/redoubtdb/redoubt/internal/base/backoff"
 	"github.com/redoubtdb/redoubt/internal/server/rolemove"
 	"github.com/redoubtdb/redoubt/internal/server/timing"
-	"github.com/redoubtdb/redoubt/node"
 )
 
 // primaryReview checks one suspected primary, and requests a planned failover if this machine has the best replica.
@@ -89,7 +88,7 @@ func (r primaryReview) read(ctx context.Context) (f rolemove.ShardFacts, epoch i
 		switch n := (rolemove.Node{NodeInfo: info, Machine: r.machineOf[info.ID]}); {
 		case n.ID != state.Leader.NodeID:
 			f.Replicas = append(f.Replicas, n)
-		case n.Machine != "" && n.Role == node.RolePrimary.String():
+		case n.Machine != "" && n.Role == etcdfence.RolePrimary:
 			f.Primary, epoch = n, state.Leader.Epoch
 		}
 	}

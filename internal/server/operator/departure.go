@@ -14,7 +14,6 @@ import (
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/server/rollout"
 	"github.com/redoubtdb/redoubt/internal/server/roster"
-	"github.com/redoubtdb/redoubt/node"
 )
 
 // departure is what the drain or removal of a server is decided from.
@@ -56,7 +55,7 @@ func (d departure) doubtful() string {
 
 func (d departure) serves(name string) bool {
 	n, registered := d.nodes[name]
-	return registered && n.Role != node.RoleLoading.String()
+	return registered && n.Role != etcdfence.RoleLoading
 }
 
 // plan places a replacement for each node, as the control plane will. That has no order among clusters, so last nodes

@@ -14,7 +14,6 @@ import (
 	"github.com/redoubtdb/redoubt/internal/server/roster"
 	"github.com/redoubtdb/redoubt/internal/storage/level"
 	"github.com/redoubtdb/redoubt/internal/telemetry/condition"
-	"github.com/redoubtdb/redoubt/node"
 )
 
 // redundancyCodes are the conditions under which the next restart could interrupt a cluster. Other warnings, such as
@@ -109,7 +108,7 @@ func (f upgradeFacts) weaknesses() (all []weakness) {
 func missingNodes(c health.Cluster) (all []weakness) {
 	serving := map[int]int{}
 	for _, n := range c.Nodes {
-		if n.Role != node.RoleLoading.String() && n.Repair.Quarantine == "" {
+		if n.Role != etcdfence.RoleLoading && n.Repair.Quarantine == "" {
 			serving[n.Shard]++
 		}
 	}

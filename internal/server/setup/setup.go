@@ -14,13 +14,13 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/internal/base/wallclock"
+	"github.com/redoubtdb/redoubt/internal/buildinfo"
 	"github.com/redoubtdb/redoubt/internal/crypto/masterkey"
 	"github.com/redoubtdb/redoubt/internal/server/home"
 	"github.com/redoubtdb/redoubt/internal/server/member"
 	"github.com/redoubtdb/redoubt/internal/server/peer"
 	"github.com/redoubtdb/redoubt/internal/server/roster"
 	"github.com/redoubtdb/redoubt/internal/server/timing"
-	"github.com/redoubtdb/redoubt/node"
 )
 
 // Defaults of a machine.
@@ -171,7 +171,7 @@ func (s *setup) join(ctx context.Context) error {
 		if err := s.checkClockForJoin(ctx); err != nil {
 			return err
 		}
-		w, err = peer.RequestJoin(ctx, s.request.Join, s.request.Token, s.state.Self, node.Version())
+		w, err = peer.RequestJoin(ctx, s.request.Join, s.request.Token, s.state.Self, buildinfo.Version())
 		return err
 	}); err != nil {
 		return fmt.Errorf("cannot join: %w", err)

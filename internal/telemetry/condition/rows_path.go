@@ -19,9 +19,6 @@ const (
 	FailuresPerMinute = 30
 	// DroppedReplyShown is for how long one dropped reply is reported.
 	DroppedReplyShown = 10 * time.Minute
-	// DroppedAtShutdown begins the error with which a node exits if it has dropped replies while it was stopping. The
-	// control plane finds it in the agent's report, also across versions, so the text must not change.
-	DroppedAtShutdown = "stopped before every client had read the replies to its writes"
 	// LongWait is the wait for a budget that is reported. A throttled write waits less. A client's timeout ends
 	// its wait, so this must be below the 3 s that are a common default.
 	LongWait = 2500 * time.Millisecond

@@ -13,7 +13,7 @@ import (
 
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/slot/migration"
-	"github.com/redoubtdb/redoubt/internal/telemetry/condition"
+	"github.com/redoubtdb/redoubt/internal/telemetry/insight"
 	"github.com/redoubtdb/redoubt/internal/test/bubble"
 	"github.com/redoubtdb/redoubt/internal/test/faults/workload"
 	"github.com/redoubtdb/redoubt/node"
@@ -340,7 +340,7 @@ func TestShutdownWaitsForAPausedWorker(t *testing.T) {
 					t.Errorf("the node exited after %v", took)
 				}
 				err := f.primary.last.node.Close() // returns the first call's result
-				if reported := err != nil && strings.HasPrefix(err.Error(), condition.DroppedAtShutdown); reported == c.reads {
+				if reported := err != nil && strings.HasPrefix(err.Error(), insight.DroppedAtShutdown); reported == c.reads {
 					t.Errorf("the node exited with the error %v", err)
 				}
 			})

@@ -3,13 +3,11 @@ package engine
 import (
 	"slices"
 
+	"github.com/redoubtdb/redoubt/internal/buildinfo"
 	"github.com/redoubtdb/redoubt/node/command"
 	"github.com/redoubtdb/redoubt/node/internal/auth/users"
 	"github.com/redoubtdb/redoubt/node/resp"
 )
-
-// RedisVersion is the version of Redis whose commands and replies are spoken.
-const RedisVersion = "7.4.0"
 
 func connectionRows() []*command.Command {
 	const conn = command.CatConnection
@@ -152,7 +150,7 @@ func (s *Session) introduce(w *resp.Writer) {
 	w.BulkString("server")
 	w.BulkString("redis")
 	w.BulkString("version")
-	w.BulkString(RedisVersion)
+	w.BulkString(buildinfo.RedisVersion)
 	w.BulkString("proto")
 	w.Int(int64(s.proto))
 	w.BulkString("id")

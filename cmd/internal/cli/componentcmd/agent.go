@@ -28,10 +28,10 @@ import (
 	"github.com/redoubtdb/redoubt/control/spec"
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/base/bytesize"
+	"github.com/redoubtdb/redoubt/internal/buildinfo"
 	"github.com/redoubtdb/redoubt/internal/etcd/etcdauth"
 	"github.com/redoubtdb/redoubt/internal/telemetry/certexpiry"
 	"github.com/redoubtdb/redoubt/internal/telemetry/metricsserver"
-	"github.com/redoubtdb/redoubt/node"
 )
 
 // agentOptions are the flags of `redoubt agent`.
@@ -208,7 +208,7 @@ func (o *agentOptions) config(cmd *cobra.Command) (agent.Config, error) {
 	if o.noClockFailover {
 		nodeEnv = append(nodeEnv, "REDOUBT_NO_CLOCK_FAILOVER=true")
 	}
-	engines, err := agent.OwnEngine(node.Version())
+	engines, err := agent.OwnEngine(buildinfo.Version())
 	if err != nil {
 		return none, err
 	}
@@ -216,7 +216,7 @@ func (o *agentOptions) config(cmd *cobra.Command) (agent.Config, error) {
 	return agent.Config{
 		HostID: o.hostID, AZ: o.az, Address: o.address, Bind: o.bind, Memory: o.memory,
 		FirstPort: first, LastPort: last, Dir: o.dir,
-		Engines: engines, Version: node.Version(),
+		Engines: engines, Version: buildinfo.Version(),
 		NodeFlags: flags, NodeSettings: o.nodeSettings, NodeEnv: nodeEnv, StopNodes: o.stopNodes, Grace: o.grace, HostTTL: o.hostTTL,
 		LogSize: int64(o.logSize), LogFiles: o.logFiles,
 		Keys: o.wrap.Keys, RelayFlags: relayFlags, DialEtcd: o.dialAsNode, OpenStore: nodeStore(flags),

@@ -17,10 +17,10 @@ import (
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/usage"
 	"github.com/redoubtdb/redoubt/control/relay"
 	"github.com/redoubtdb/redoubt/etcdfence"
+	"github.com/redoubtdb/redoubt/internal/buildinfo"
 	"github.com/redoubtdb/redoubt/internal/server/relayguard"
 	"github.com/redoubtdb/redoubt/internal/telemetry/certexpiry"
 	"github.com/redoubtdb/redoubt/internal/telemetry/metricsserver"
-	"github.com/redoubtdb/redoubt/node"
 	"github.com/redoubtdb/redoubt/node/endpoint"
 )
 
@@ -131,7 +131,7 @@ func runRelay(cmd *cobra.Command, o *relayOptions) (err error) {
 	}
 	defer func() { err = errors.Join(err, connect.CloseEtcd(cli)) }()
 	registry := metricsserver.NewRegistry()
-	cfg := endpoint.Config{ID: o.hostID, Bind: o.bind, Shared: o.floating, Address: o.address, Version: node.Version(), MaxClients: o.maxClients, Etcd: cli, Logger: log, Metrics: registry}
+	cfg := endpoint.Config{ID: o.hostID, Bind: o.bind, Shared: o.floating, Address: o.address, Version: buildinfo.Version(), MaxClients: o.maxClients, Etcd: cli, Logger: log, Metrics: registry}
 	if o.only.endpoint != "" {
 		h, err := endpoint.Open(cfg)
 		if err != nil {

@@ -21,9 +21,9 @@ import (
 	apiclient "github.com/redoubtdb/redoubt/control/client"
 	"github.com/redoubtdb/redoubt/control/wire"
 	"github.com/redoubtdb/redoubt/internal/base/textfile"
+	"github.com/redoubtdb/redoubt/internal/buildinfo"
 	"github.com/redoubtdb/redoubt/internal/dev"
 	"github.com/redoubtdb/redoubt/internal/server/home"
-	"github.com/redoubtdb/redoubt/node"
 )
 
 const defaultAPI = "https://127.0.0.1:8443"
@@ -96,7 +96,7 @@ func (a *Options) Open(cmd *cobra.Command) (*apiclient.Client, error) {
 		}
 	}
 	config := apiclient.Config{
-		URL: a.api, Token: wire.Secret(a.Token), TokenSource: source, CA: ca, Direct: a.OnServer(), UserAgent: "redoubt/" + node.Version(),
+		URL: a.api, Token: wire.Secret(a.Token), TokenSource: source, CA: ca, Direct: a.OnServer(), UserAgent: "redoubt/" + buildinfo.Version(),
 		Warn: warn, Retrying: retrying, FailFast: slices.Contains(readingCommands, cmd.Name()),
 	}
 	if a.OnServer() {

@@ -32,6 +32,7 @@ import (
 	"github.com/redoubtdb/redoubt/internal/base/bytesize"
 	"github.com/redoubtdb/redoubt/internal/base/floating"
 	"github.com/redoubtdb/redoubt/internal/base/wallclock"
+	"github.com/redoubtdb/redoubt/internal/buildinfo"
 	"github.com/redoubtdb/redoubt/internal/crypto/tlsfiles"
 	"github.com/redoubtdb/redoubt/internal/jobs/reshard"
 	"github.com/redoubtdb/redoubt/internal/server/checkup"
@@ -40,7 +41,6 @@ import (
 	"github.com/redoubtdb/redoubt/internal/server/mover"
 	"github.com/redoubtdb/redoubt/internal/telemetry/certexpiry"
 	"github.com/redoubtdb/redoubt/internal/telemetry/metricsserver"
-	"github.com/redoubtdb/redoubt/node"
 	"github.com/redoubtdb/redoubt/s3segments"
 )
 
@@ -269,7 +269,7 @@ func runControl(cmd *cobra.Command, o *options) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, m.Close()) }()
-	fmt.Fprintf(cmd.OutOrStdout(), "The control plane of Redoubt %s serves https://%s\n", node.Version(), s.Addr())
+	fmt.Fprintf(cmd.OutOrStdout(), "The control plane of Redoubt %s serves https://%s\n", buildinfo.Version(), s.Addr())
 	if o.selfSigned != "" {
 		fmt.Fprintf(cmd.OutOrStdout(), "Its certificate is self-signed: REDOUBT_API_CA=%s\n", o.selfSigned)
 	}

@@ -15,8 +15,8 @@ import (
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/output"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/usage"
 	"github.com/redoubtdb/redoubt/control/fleet"
+	"github.com/redoubtdb/redoubt/internal/buildinfo"
 	"github.com/redoubtdb/redoubt/internal/server/setup"
-	"github.com/redoubtdb/redoubt/node"
 )
 
 func newCheckStart() *cobra.Command {
@@ -33,7 +33,7 @@ server's files yourself, use "redoubt server restart --dry-run".
 				return usage.Errorf(cmd, "stdin: %w", err)
 			}
 			if c.AsksForVersion() {
-				return output.JSON(cmd.OutOrStdout(), setup.VersionVerdict(node.Version()))
+				return output.JSON(cmd.OutOrStdout(), setup.VersionVerdict(buildinfo.Version()))
 			}
 			c.Args = flags.NormalizeArgs(cmd.Root(), c.Args)
 			var verdict setup.StartVerdict

@@ -6,8 +6,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/usage"
+	"github.com/redoubtdb/redoubt/internal/buildinfo"
 	"github.com/redoubtdb/redoubt/internal/server/operator"
-	"github.com/redoubtdb/redoubt/node"
 )
 
 func newUpgrade() *cobra.Command {
@@ -29,8 +29,8 @@ upgrade. The command does not wait for that.`,
 	}
 	p := addDryRun(cmd)
 	return onInstallation(cmd, func(ctx context.Context, in *operator.Installation, _ []string) error {
-		err := in.Upgrade(ctx, node.Version(), p.Preview)
-		return p.conclude(err, "All servers run Redoubt "+node.Version()+". Clusters that are not pinned follow, one at a time.\n"+
+		err := in.Upgrade(ctx, buildinfo.Version(), p.Preview)
+		return p.conclude(err, "All servers run Redoubt "+buildinfo.Version()+". Clusters that are not pinned follow, one at a time.\n"+
 			"An unhealthy or rolled-back cluster stops that, and `redoubt server ls` then names it.")
 	})
 }

@@ -13,6 +13,7 @@ import (
 
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/nodeconn"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/target"
+	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/node"
 	"github.com/redoubtdb/redoubt/s3segments"
 	"github.com/redoubtdb/redoubt/snapshot"
@@ -41,7 +42,7 @@ func (r *nodeReader) read(ctx context.Context, w io.Writer) (found snapshot.Shar
 		return found, r.explain(err)
 	}
 	began := time.Now()
-	r.onPause(role == node.RolePrimary.String())
+	r.onPause(role == etcdfence.RolePrimary)
 	for {
 		piece, err := conn.Do(ctx, "SNAPSHOT", "READ").Text()
 		if errors.Is(err, redis.Nil) {

@@ -16,8 +16,8 @@ import (
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/output"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/target"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/usage"
+	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/jobs/admin"
-	"github.com/redoubtdb/redoubt/node"
 )
 
 // NewStatus returns `redoubt status`.
@@ -241,7 +241,7 @@ func printShard(w io.Writer, c *admin.Status, s *admin.ShardStatus, now time.Tim
 	}
 	lines := [][]string{{"NODE", "ROLE", "ADDRESS", "AZ", "APPLIED", "UP FOR", "VERSION"}}
 	for _, n := range s.Nodes {
-		if n.Role == node.RolePrimary.String() && (s.Leader == nil || s.Leader.ID != n.ID) {
+		if n.Role == etcdfence.RolePrimary && (s.Leader == nil || s.Leader.ID != n.ID) {
 			n.Role = "deposed" // and has not been able to say so
 		}
 		lines = append(lines, []string{n.ID, n.Role, describe.Address(n.Address, n.TLSAddress), n.AZ, strconv.FormatUint(n.Applied, 10), output.Duration(now.Sub(n.Started)), n.Version})

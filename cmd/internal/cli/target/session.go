@@ -18,12 +18,12 @@ import (
 	"github.com/redoubtdb/redoubt/control/reconcile"
 	"github.com/redoubtdb/redoubt/control/store"
 	"github.com/redoubtdb/redoubt/etcdfence"
+	"github.com/redoubtdb/redoubt/internal/buildinfo"
 	"github.com/redoubtdb/redoubt/internal/crypto/keyring"
 	"github.com/redoubtdb/redoubt/internal/dev"
 	"github.com/redoubtdb/redoubt/internal/history/clusterlog"
 	"github.com/redoubtdb/redoubt/internal/jobs/admin"
 	"github.com/redoubtdb/redoubt/internal/jobs/recovery"
-	"github.com/redoubtdb/redoubt/node"
 	"github.com/redoubtdb/redoubt/s3segments"
 	"github.com/redoubtdb/redoubt/snapshot"
 )
@@ -137,7 +137,7 @@ func (s *Session) RepoIf(may func(context.Context) error) *snapshot.Repo {
 
 // RepoOptions returns the options with which RepoIf opens the repository.
 func (s *Session) RepoOptions(may func(context.Context) error) snapshot.Options {
-	return snapshot.Options{Version: node.Version(), MayPublish: may, Logger: s.Log, Keys: s.Keys, Encrypt: s.Encryption.Snapshots}
+	return snapshot.Options{Version: buildinfo.Version(), MayPublish: may, Logger: s.Log, Keys: s.Keys, Encrypt: s.Encryption.Snapshots}
 }
 
 // AdoptNodeEncryption makes the session's snapshots encrypted if those of the shard's nodes are: a forgotten flag must

@@ -15,6 +15,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/redoubtdb/redoubt/internal/buildinfo"
 	"github.com/redoubtdb/redoubt/node/acl"
 	"github.com/redoubtdb/redoubt/node/command"
 	"github.com/redoubtdb/redoubt/node/internal/engine"
@@ -49,7 +50,7 @@ func lolwut(x *command.Ctx) {
 			}
 		}
 	}
-	x.Out.Verbatim("txt", "Redoubt ver. "+of(x).cfg.Version+", Redis ver. "+engine.RedisVersion+"\n")
+	x.Out.Verbatim("txt", "Redoubt ver. "+of(x).cfg.Version+", Redis ver. "+buildinfo.RedisVersion+"\n")
 }
 
 // infoSection renders one section of INFO.
@@ -112,7 +113,7 @@ var processID = os.Getpid()
 
 func infoServer(w *infoWriter, a *Admin, _ *engine.View) {
 	up := time.Since(a.engine.Started())
-	w.field("redis_version", engine.RedisVersion)
+	w.field("redis_version", buildinfo.RedisVersion)
 	sha1, dirty := revision()
 	w.field("redis_git_sha1", sha1)
 	w.field("redis_git_dirty", dirty)

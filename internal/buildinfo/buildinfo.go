@@ -1,13 +1,10 @@
-package node
+// Package buildinfo has the versions that this program reports.
+package buildinfo
 
-import (
-	"runtime/debug"
-
-	"github.com/redoubtdb/redoubt/node/internal/engine"
-)
+import "runtime/debug"
 
 // RedisVersion is the version of Redis whose commands and replies are spoken.
-const RedisVersion = engine.RedisVersion
+const RedisVersion = "7.4.0"
 
 // release is set by the linker when scripts/dist builds.
 var release string
