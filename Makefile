@@ -12,7 +12,7 @@ ARGS ?=
 # flag NAME,VARIABLE is -NAME with the variable's value, if it has one.
 flag = $(if $($(2)),-$(1) $($(2)))
 
-# These build as a release does; internal/base/timerslack works only without cgo. As a prerequisite of ci,
+# These build as a release does; internal/sys/timerslack works only without cgo. As a prerequisite of ci,
 # test inherits the settings, so that nothing is compiled twice and the build cache serves every clone.
 build ci test-all test-changed stress thresholds bench performance faults crashes failover reconnects soak leaks scale operator migration aws stores test-dist: export CGO_ENABLED = 0
 build ci test-all test-changed stress thresholds bench performance faults crashes failover reconnects soak leaks scale operator migration aws stores test-dist: export GOFLAGS += -trimpath
@@ -55,58 +55,58 @@ soak: FIRST := $(or $(SEED),$(shell date +%s))
 soak: tools ## with new seeds: the simulations, the tests of make test, N rounds of the kill and fault tests, and make operator (N=200 SEED=); DURATION=30m runs only the simulations
 	@scripts/soak $(or $(DURATION),10m) $(FIRST)
 	$(if $(DURATION),,REDOUBT_TEST_SEED=$(FIRST) RAPID_SEED=$(FIRST) scripts/test core)
-	$(if $(DURATION),,REDOUBT_TEST_SEED=$(FIRST) REDOUBT_TEST_ROUNDS=$(N) go test -count=1 -p 1 -v -timeout 0 ./internal/test/integration/...)
+	$(if $(DURATION),,REDOUBT_TEST_SEED=$(FIRST) REDOUBT_TEST_ROUNDS=$(N) go test -count=1 -p 1 -v -timeout 0 ./test/integration/...)
 	$(if $(DURATION),,$(MAKE) operator SEED=$(FIRST))
 
 leaks: tools ## steady load on three servers; fails if a process's memory or open files keep growing (DURATION=2h)
-	go test -count=1 -v -timeout 0 -run TestNothingKeepsGrowing ./internal/test/servers -soak $(or $(DURATION),2h)
+	go test -count=1 -v -timeout 0 -run TestNothingKeepsGrowing ./test/servers -soak $(or $(DURATION),2h)
 
 scale: tools ## as root on an idle machine: time, memory and stalls of snapshots, restores, imports and other jobs (SIZES=400MB,4GB STEPS=undo,seed-rdb)
-	go test -count=1 -v -timeout 0 -run TestJobsAtScale ./internal/test/gigabytes -sizes $(SIZES) $(call flag,steps,STEPS)
+	go test -count=1 -v -timeout 0 -run TestJobsAtScale ./test/gigabytes -sizes $(SIZES) $(call flag,steps,STEPS)
 
 operator: tools ## operator actions and mistakes on three servers and a standby (DURATION=30m SEED=1 STEPS=drill,backups+twice)
-	REDOUBT_TEST_SEED=$(SEED) go test -count=1 -v -timeout 0 -run TestCampaign ./internal/test/operator $(if $(STORES),-stores $(STORES)) $(if $(STEPS),-steps $(STEPS),-duration $(or $(DURATION),30m))
+	REDOUBT_TEST_SEED=$(SEED) go test -count=1 -v -timeout 0 -run TestCampaign ./test/operator $(if $(STORES),-stores $(STORES)) $(if $(STEPS),-steps $(STEPS),-duration $(or $(DURATION),30m))
 
 migration: tools ## import from a redis-server under writes, with kills on both sides, and switch (KEYS=5000000 ROUNDS=2 SEED=)
-	REDOUBT_TEST_ROUNDS=$(or $(ROUNDS),2) REDOUBT_TEST_SEED=$(SEED) go test -count=1 -v -timeout 0 -run TestProof ./internal/jobs/importer -keys $(KEYS)
+	REDOUBT_TEST_ROUNDS=$(or $(ROUNDS),2) REDOUBT_TEST_SEED=$(SEED) go test -count=1 -v -timeout 0 -run TestProof ./jobs/importer -keys $(KEYS)
 
 faults: tools ## break a cluster in every way and judge what clients saw (DURATION=30m SEED=1 ROUNDS= LAPS= SCALE= THINK= ZONES=1ms SHARDS=3 ETCDS=2 ONLY= BARE=1 BROKEN=all)
-	@go run ./internal/test/faults $(call flag,duration,DURATION) $(call flag,seed,SEED) $(call flag,rounds,ROUNDS) $(call flag,laps,LAPS) \
+	@go run ./test/faults $(call flag,duration,DURATION) $(call flag,seed,SEED) $(call flag,rounds,ROUNDS) $(call flag,laps,LAPS) \
 		$(call flag,scale,SCALE) $(call flag,think,THINK) $(call flag,zones,ZONES) $(call flag,shards,SHARDS) $(call flag,etcds,ETCDS) $(call flag,only,ONLY) $(call flag,broken,BROKEN) $(if $(BARE),-bare) $(ARGS)
 
 crashes: tools ## counters, job queues and caches behind a sidecar through crashes of the primary; lists repeated jobs (ROUNDS=100 ONLY=regexp)
-	REDOUBT_TEST_ROUNDS=$(or $(ROUNDS),100) go test -count=1 -v -parallel 2 -timeout 0 -run 'TestCrashesAreInvisible.*($(ONLY))' ./internal/test/clients -sidecar
+	REDOUBT_TEST_ROUNDS=$(or $(ROUNDS),100) go test -count=1 -v -parallel 2 -timeout 0 -run 'TestCrashesAreInvisible.*($(ONLY))' ./test/clients -sidecar
 
 failover: tools ## how long clients behind a relay wait when a process, a machine or a zone fails, then make pauses (ROUNDS=7)
-	REDOUBT_TEST_ROUNDS=$(ROUNDS) go test -count=1 -v -timeout 0 -run TestFailoverTimes ./internal/test/clients -failover
+	REDOUBT_TEST_ROUNDS=$(ROUNDS) go test -count=1 -v -timeout 0 -run TestFailoverTimes ./test/clients -failover
 	$(MAKE) pauses
 
 pauses: tools ## as root: how long a client behind a sidecar waits when one machine of three is half-broken (STEPS=hung-disk+on-leader)
-	go test -count=1 -v -timeout 0 -run TestLongestPauses ./internal/test/operator -pauses $(call flag,steps,STEPS)
+	go test -count=1 -v -timeout 0 -run TestLongestPauses ./test/operator -pauses $(call flag,steps,STEPS)
 
 reconnects: tools ## how long the programs of cluster connection --client wait when one machine of three loses power
-	go test -count=1 -v -timeout 0 -run TestReconnectsBy ./internal/test/servers -reconnects
+	go test -count=1 -v -timeout 0 -run TestReconnectsBy ./test/servers -reconnects
 
 hostile: tools ## attack a node with what no client should send (DURATION=5m SEED=1)
-	@go run ./internal/test/faults/hostile $(call flag,duration,DURATION) $(call flag,seed,SEED) $(ARGS)
+	@go run ./test/faults/hostile $(call flag,duration,DURATION) $(call flag,seed,SEED) $(ARGS)
 
 compat: ## generated commands beside redis-server (N=1000 sequences), then Redis's own test suite (ONLY='unit/type/*' J=2 BASELINE=1 OUT=docs/reference/compatibility.md)
 	@scripts/bootstrap compat
-	REDOUBT_TEST_SEED=1000 REDOUBT_TEST_ROUNDS=$(N) go test -count=1 -run TestEqualsRedis -timeout 0 ./node/command
-	@go run ./internal/test/compat $(call flag,only,ONLY) $(call flag,j,J) $(call flag,out,OUT) $(if $(BASELINE),-baseline) $(ARGS)
+	REDOUBT_TEST_SEED=1000 REDOUBT_TEST_ROUNDS=$(N) go test -count=1 -run TestEqualsRedis -timeout 0 ./data/command
+	@go run ./test/compat $(call flag,only,ONLY) $(call flag,j,J) $(call flag,out,OUT) $(if $(BASELINE),-baseline) $(ARGS)
 
 frameworks: tools ## the own tests of asynq beside redis-server, in about seven minutes
-	@go run ./internal/test/frameworks
+	@go run ./test/frameworks
 
 fuzz: ## every fuzz target for TIME each (TIME=30s)
 	@scripts/fuzz $(TIME)
 
-bench: tools build ## write latency across zones, and throughput against Redis and Valkey (ARGS="-ops zones"; go run ./bench -h); without ARGS, also make thresholds
-	@go run ./bench $(ARGS)
+bench: tools build ## write latency across zones, and throughput against Redis and Valkey (ARGS="-ops zones"; go run ./test/bench -h); without ARGS, also make thresholds
+	@go run ./test/bench $(ARGS)
 	@$(if $(ARGS),,scripts/test thresholds >&2)
 
 performance: tools build ## as root on an idle machine: measure and rewrite the results in performance.md and the README
-	@go run ./bench -manual $(ARGS)
+	@go run ./test/bench -manual $(ARGS)
 
 thresholds: ## check the thresholds on measured memory, CPU time and traffic; needs an idle machine
 	@scripts/test thresholds
@@ -123,9 +123,9 @@ store_steps = failover,backups,clean-up,point-in-time,switchover,settings,rebuil
 stores: ## the object storage tests on MinIO, SeaweedFS and Ceph, and the refusal of Garage; operator campaigns on S3, Azure and Google (STORES=gs,s3 STEPS=)
 	@scripts/bootstrap stores
 	@go mod download
-	go test -tags stores -count=1 -v -timeout 60m -exec '"$(CURDIR)/scripts/offline"' ./internal/test/s3servers
+	go test -tags stores -count=1 -v -timeout 60m -exec '"$(CURDIR)/scripts/offline"' ./test/s3servers
 	for pair in $(or $(STORES),$(store_pairs)); do \
-		go test -count=1 -v -timeout 0 -run TestCampaign ./internal/test/operator -stores $$pair -steps $(or $(STEPS),$(store_steps)) || exit; \
+		go test -count=1 -v -timeout 0 -run TestCampaign ./test/operator -stores $$pair -steps $(or $(STEPS),$(store_steps)) || exit; \
 	done
 
 dist: ## a release in dist/: programs, packages, image, provider (VERSION= PLATFORMS="linux/amd64 linux/arm64 darwin/arm64")
@@ -134,13 +134,13 @@ dist: ## a release in dist/: programs, packages, image, provider (VERSION= PLATF
 test-dist: tools ## as root: install, upgrade and remove real releases on three machines with systemd, and run the image
 	@scripts/bootstrap machine
 	@scripts/machine prepare
-	go test -count=1 -v -timeout 60m ./internal/test/release -whole
+	go test -count=1 -v -timeout 60m ./test/release -whole
 
 test-hosts: tools ## as root: run the manual's runbooks on three servers in network namespaces, under load (SITES=regexp STEPS=regexp)
 	@scripts/bootstrap machine
 	@scripts/machine prepare
 	@go mod download
-	go test -count=1 -v -timeout 120m -exec 'unshare --net' ./internal/test/release -run 'TestThreeHosts/($(SITES))/($(STEPS))' -hosts
+	go test -count=1 -v -timeout 120m -exec 'unshare --net' ./test/release -run 'TestThreeHosts/($(SITES))/($(STEPS))' -hosts
 
 test-arm64: ## core tests, golden data and failovers of the arm64 build under QEMU (ONLY="fused core golden failover")
 	@scripts/bootstrap arm64

@@ -1,5 +1,5 @@
-// Package control documents the control plane, which creates and manages clusters. The code is in its
-// subpackages:
+// Package control documents the control plane, which creates and manages clusters. The folder has the API, the
+// reconciler, the agent and the rules of health. README.md describes how they work together. The main packages are:
 //
 //	spec       desired state of clusters, users, ACLs, parameter groups and snapshots,
 //	           with defaults and validation; no I/O
@@ -18,6 +18,7 @@
 //	wire       the API's JSON types
 //	client     the Go client, used by the CLI and the Terraform provider
 //	plane      one control plane process: the API, and the reconciler while it is elected
+//	health     derives conditions from the reports of machines and nodes
 //
 // # Keys in etcd
 //

@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/redoubtdb/redoubt/internal/test/testenv"
+	"github.com/redoubtdb/redoubt/test/testenv"
 )
 
 // shortestGuard is the shortest limit that looks like one against hangs. Shorter ones end an attempt, or are meant to expire.
@@ -25,7 +25,7 @@ var limitedCalls = []string{
 }
 
 // withoutPatience are the folders that run in virtual time, or that testenv imports.
-var withoutPatience = []string{"../internal/test/sim", "../internal/test/s3usage", "../internal/crypto/pki"}
+var withoutPatience = []string{"../test/sim", "../test/s3usage", "../internal/crypto/pki"}
 
 // TestTestsShareOneLimit refuses deadlines that a busy machine can miss.
 func TestTestsShareOneLimit(t *testing.T) {

@@ -20,20 +20,20 @@ var hubs = []struct {
 	maxMethods int
 	holders    map[string]string // why each needs the whole hub
 }{
-	{"node/internal/engine", "Engine", 177, map[string]string{
-		"node.Node":                          "owns the engine",
-		"node.settings":                      "binds parameters to every part of the engine",
-		"node.managedParameters":             "calls the bindings of settings",
-		"node.joinTerms":                     "calls the bindings of settings",
-		"node/internal/ops/admin.Admin":      "INFO and DEBUG cover every part of the engine",
-		"node/internal/server.Server":        "runs commands: the hot path",
-		"node/internal/server.loop":          "runs commands: the hot path",
-		"node/internal/engine.Session":       "runs commands: the hot path",
-		"node/internal/engine.Batch":         "runs commands: the hot path",
-		"node/internal/engine.scriptRun":     "adapter for script.Host",
-		"node/internal/engine.searchPrimary": "adapter for searchcmd.Primary",
-		"node/internal/engine.moveLog":       "adapter for moves.Log",
-		"node/internal/engine.moveStore":     "adapter for moves.Store",
+	{"node/engine", "Engine", 177, map[string]string{
+		"node.Node":                 "owns the engine",
+		"node.settings":             "binds parameters to every part of the engine",
+		"node.managedParameters":    "calls the bindings of settings",
+		"node.joinTerms":            "calls the bindings of settings",
+		"node/ops/admin.Admin":      "INFO and DEBUG cover every part of the engine",
+		"node/server.Server":        "runs commands: the hot path",
+		"node/server.loop":          "runs commands: the hot path",
+		"node/engine.Session":       "runs commands: the hot path",
+		"node/engine.Batch":         "runs commands: the hot path",
+		"node/engine.scriptRun":     "adapter for script.Host",
+		"node/engine.searchPrimary": "adapter for searchcmd.Primary",
+		"node/engine.moveLog":       "adapter for moves.Log",
+		"node/engine.moveStore":     "adapter for moves.Store",
 	}},
 	{"node", "Node", 131, map[string]string{
 		"node.host":         "adapter for admin.Node",

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/redoubtdb/redoubt/internal/test/testenv"
+	"github.com/redoubtdb/redoubt/test/testenv"
 )
 
 var (
@@ -45,7 +45,7 @@ func TestLinksLeadSomewhere(t *testing.T) {
 	}
 	// The Terraform provider has a docs directory of its own.
 	const cited = `(provider/)?docs/([A-Z]+|(getting-started|guides|concepts|operating|reference|internals)/[a-z-]+)\.md(#[a-z0-9_-]+)?`
-	for _, found := range grep(t, cited, ":!internal/test/golden/testdata") {
+	for _, found := range grep(t, cited, ":!test/golden/testdata") {
 		file, link, _ := strings.Cut(found, ":")
 		if err := follow("../" + link); err != nil {
 			t.Errorf("%s: %v", file, err)

@@ -3,6 +3,7 @@ package docs
 import (
 	"os"
 	"path"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -22,7 +23,11 @@ func TestPagesNameTestsThatExist(t *testing.T) {
 		file, name, _ := strings.Cut(found, ":func ")
 		packagesOf[name] = append(packagesOf[name], path.Dir(file))
 	}
-	for _, page := range append(manual(t), "../README.md", "../CONTRIBUTING.md") {
+	ofFolders, err := filepath.Glob("../*/README.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, page := range slices.Concat(manual(t), ofFolders, []string{"../README.md", "../CONTRIBUTING.md"}) {
 		text, err := os.ReadFile(page)
 		if err != nil {
 			t.Fatal(err)
@@ -34,13 +39,13 @@ func TestPagesNameTestsThatExist(t *testing.T) {
 }
 
 func TestMisnamedTests(t *testing.T) {
-	packagesOf := map[string][]string{"TestA": {"node/internal/server"}, "TestB": {"wal", "snapshot"}}
+	packagesOf := map[string][]string{"TestA": {"node/server"}, "TestB": {"wal", "snapshot"}}
 	for text, want := range map[string][]string{
-		"`TestA` (node/internal/server), `TestB` (wal, snapshot)": nil,
-		"`TestA` (server) and `TestB` (see below)":                nil,
+		"`TestA` (node/server), `TestB` (wal, snapshot)": nil,
+		"`TestA` (server) and `TestB` (see below)":       nil,
 		"`TestC`":                       {"there is no TestC"},
-		"`TestA` (node)":                {"TestA is not in node, but in node/internal/server"},
-		"`TestA`,\n`TestB` (wal)":       {"TestA is not in wal, but in node/internal/server"},
+		"`TestA` (node)":                {"TestA is not in node, but in node/server"},
+		"`TestA`,\n`TestB` (wal)":       {"TestA is not in wal, but in node/server"},
 		"`TestB` (snapshot, etcdfence)": {"TestB is not in etcdfence, but in wal, snapshot"},
 	} {
 		if got := misnamedTests(text, packagesOf); !slices.Equal(got, want) {

@@ -3,9 +3,9 @@
 package docs
 
 import (
+	"go/build"
 	"os"
 	"os/exec"
-	"path"
 	"regexp"
 	"slices"
 	"strings"
@@ -14,38 +14,40 @@ import (
 
 const module = "github.com/redoubtdb/redoubt/"
 
-// TestMapOfPackages holds the map in ARCHITECTURE.md against the imports, those of tests left out.
-func TestMapOfPackages(t *testing.T) {
+// folderRow matches a row of the table of folders.
+var folderRow = regexp.MustCompile("(?m)^\\| \\[`(\\w+)`")
+
+// readFolders returns the folders that ARCHITECTURE.md lists, from the top.
+func readFolders(t *testing.T) (folders []string) {
+	t.Helper()
 	page, err := os.ReadFile("ARCHITECTURE.md")
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, rest, _ := strings.Cut(string(page), "\n## Packages\n")
-	_, rest, _ = strings.Cut(rest, "```\n")
-	list, _, _ := strings.Cut(rest, "\n```")
-	row, imports, used := readRows(list), readImports(t), map[string]bool{}
-	// folderOf returns the name in the map that covers a package or lies above a folder.
-	folderOf := func(p string) string {
-		for ; p != "."; p = path.Dir(p) {
-			if row[p] > 0 && p != "node" && p != "snapshot" {
-				return p
-			}
-		}
-		return ""
+	_, section, _ := strings.Cut(string(page), "\n## Packages\n")
+	section, _, _ = strings.Cut(section, "\n## ")
+	for _, row := range folderRow.FindAllStringSubmatch(section, -1) {
+		folders = append(folders, row[1])
 	}
+	return folders
+}
+
+// TestMapOfPackages checks the order of the folders in ARCHITECTURE.md against the imports, except those of tests.
+func TestMapOfPackages(t *testing.T) {
+	folders, imports := readFolders(t), readImports(t)
 	rowOf := func(p string) int {
-		if row[p] == 0 {
-			p = folderOf(p)
-		}
-		used[p] = true
-		return row[p]
+		folder, _, _ := strings.Cut(p, "/")
+		return slices.Index(folders, folder)
 	}
 	for from, all := range imports {
 		if isTestSupport(from) {
 			continue
 		}
-		if rowOf(from) == 0 {
-			t.Errorf("the map lacks %s", from)
+		if rowOf(from) < 0 {
+			t.Errorf("the map lacks the folder of %s", from)
+		}
+		if strings.Contains(from+"/", "/internal/") {
+			t.Errorf("%s is in a nested internal folder", from)
 		}
 		for _, to := range all {
 			if imports[to] != nil && (isTestSupport(to) || rowOf(to) < rowOf(from)) {
@@ -53,12 +55,15 @@ func TestMapOfPackages(t *testing.T) {
 			}
 		}
 	}
-	for p := range row {
-		if !used[p] {
-			t.Errorf("the map names %s, which has no package", p)
-		}
-		if outer := folderOf(path.Dir(p)); outer != "" {
-			t.Errorf("the map names both %s and %s: move one, so that each folder lies on one level", outer, p)
+}
+
+func TestEachFolderHasAPackageComment(t *testing.T) {
+	for _, folder := range readFolders(t) {
+		p, err := build.ImportDir("../"+folder, 0)
+		if err != nil {
+			t.Error(err)
+		} else if p.Doc == "" {
+			t.Errorf("%s has no package comment that says what belongs there", folder)
 		}
 	}
 }
@@ -66,7 +71,7 @@ func TestMapOfPackages(t *testing.T) {
 // isTestSupport reports whether a package is made of tests, or only for them.
 func isTestSupport(p string) bool {
 	top, _, _ := strings.Cut(p, "/")
-	return strings.HasPrefix(p, "internal/test") || strings.HasSuffix(p, "test") || slices.Contains([]string{"bench", "deploy", "docs", "terraform"}, top)
+	return strings.HasSuffix(p, "test") || slices.Contains([]string{"test", "deploy", "docs", "terraform"}, top)
 }
 
 // TestImportsRunOneWay holds the finer order in testdata/order.txt against the imports. A package
@@ -108,15 +113,15 @@ func TestImportsRunOneWay(t *testing.T) {
 	}
 }
 
-// folders matches a path, which may end in a list: internal/{base,etcd}.
-var folders = regexp.MustCompile(`([^\s,{]+)(?:\{([^}]*)\})?`)
+// paths matches a path, which may end in a list: server/{home,timing}.
+var paths = regexp.MustCompile(`([^\s,{]+)(?:\{([^}]*)\})?`)
 
 // readRows returns the line, from 1, that names each path. Two spaces start a comment.
 func readRows(list string) map[string]int {
 	row := map[string]int{}
 	for i, line := range strings.Split(list, "\n") {
 		names, _, _ := strings.Cut(line, "  ")
-		for _, m := range folders.FindAllStringSubmatch(names, -1) {
+		for _, m := range paths.FindAllStringSubmatch(names, -1) {
 			for end := range strings.SplitSeq(m[2], ",") {
 				row[m[1]+end] = i + 1
 			}
@@ -165,7 +170,7 @@ func TestEngineStandsAlone(t *testing.T) {
 			look(next)
 		}
 	}
-	look("node/internal/engine")
+	look("node/engine")
 	if len(seen) < 10 {
 		t.Errorf("the engine leads to %v", seen)
 	}

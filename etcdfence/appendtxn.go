@@ -1,7 +1,7 @@
 package etcdfence
 
 import (
-	"github.com/redoubtdb/redoubt/internal/base/broken"
+	"github.com/redoubtdb/redoubt/internal/broken"
 	clientv3 "go.etcd.io/etcd/client/v3"
 )
 

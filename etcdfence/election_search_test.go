@@ -10,7 +10,7 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"google.golang.org/protobuf/proto"
 
-	"github.com/redoubtdb/redoubt/internal/test/sim/memetcd"
+	"github.com/redoubtdb/redoubt/test/sim/memetcd"
 )
 
 // This file searches the states of the election breadth first, so a violation comes with its shortest history.

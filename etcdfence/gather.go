@@ -9,9 +9,9 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/redoubtdb/redoubt/internal/base/backoff"
 	"github.com/redoubtdb/redoubt/internal/etcd/etcdset"
 	"github.com/redoubtdb/redoubt/internal/etcd/etcdwatch"
+	"github.com/redoubtdb/redoubt/internal/net/backoff"
 )
 
 // optionalWait is how long a read of several etcd clusters waits for one that it can do without. It allows for a second

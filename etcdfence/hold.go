@@ -13,8 +13,8 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/redoubtdb/redoubt/internal/etcd/etcdkeys"
-	levels "github.com/redoubtdb/redoubt/internal/storage/level"
 	"github.com/redoubtdb/redoubt/wal"
+	levels "github.com/redoubtdb/redoubt/wal/level"
 )
 
 // NodeUpgrade is what a node knows of its cluster's upgrade.

@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	levels "github.com/redoubtdb/redoubt/internal/storage/level"
+	levels "github.com/redoubtdb/redoubt/wal/level"
 )
 
 func TestHoldKeepsAConcurrentFinalization(t *testing.T) {

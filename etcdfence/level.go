@@ -7,8 +7,8 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/redoubtdb/redoubt/internal/base/backoff"
 	"github.com/redoubtdb/redoubt/internal/etcd/etcdkeys"
+	"github.com/redoubtdb/redoubt/internal/net/backoff"
 	"github.com/redoubtdb/redoubt/wal"
 	"go.etcd.io/etcd/api/v3/mvccpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
@@ -26,7 +26,7 @@ type shardLevel struct {
 
 func (k *keys) level() string { return k.shard + etcdkeys.ShardLevel }
 
-// Level is the level that the shard's nodes must read, see package internal/storage/level.
+// Level is the level that the shard's nodes must read, see package wal/level.
 func (s *Shard) Level(ctx context.Context) (int, error) {
 	resp, err := s.read(ctx, clientv3.OpGet(s.k.level()))
 	if err != nil {

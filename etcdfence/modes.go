@@ -8,8 +8,8 @@ import (
 	"go.etcd.io/etcd/api/v3/mvccpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
-	levels "github.com/redoubtdb/redoubt/internal/storage/level"
 	"github.com/redoubtdb/redoubt/wal"
+	levels "github.com/redoubtdb/redoubt/wal/level"
 )
 
 // Modes changes a shard's Mode; see "Modes" in the package comment. Each step is one transaction, may be repeated,

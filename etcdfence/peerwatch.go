@@ -11,8 +11,8 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"golang.org/x/sync/errgroup"
 
-	"github.com/redoubtdb/redoubt/internal/base/backoff"
 	"github.com/redoubtdb/redoubt/internal/etcd/etcdwatch"
+	"github.com/redoubtdb/redoubt/internal/net/backoff"
 )
 
 // A busy node updates its registration every second. If all nodes watched nodes/, etcd's traffic would grow with the

@@ -4,9 +4,9 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/redoubtdb/redoubt/internal/base/large"
-	format "github.com/redoubtdb/redoubt/internal/storage/level"
+	"github.com/redoubtdb/redoubt/internal/mem/large"
 	"github.com/redoubtdb/redoubt/wal"
+	format "github.com/redoubtdb/redoubt/wal/level"
 	clientv3 "go.etcd.io/etcd/client/v3"
 )
 

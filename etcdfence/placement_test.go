@@ -14,10 +14,10 @@ import (
 
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/etcd/etcdset"
-	"github.com/redoubtdb/redoubt/internal/test/bubble"
-	"github.com/redoubtdb/redoubt/internal/test/sim/fabric"
-	"github.com/redoubtdb/redoubt/internal/test/sim/memetcd"
-	"github.com/redoubtdb/redoubt/internal/test/sim/world"
+	"github.com/redoubtdb/redoubt/test/bubble"
+	"github.com/redoubtdb/redoubt/test/sim/fabric"
+	"github.com/redoubtdb/redoubt/test/sim/memetcd"
+	"github.com/redoubtdb/redoubt/test/sim/world"
 	"github.com/redoubtdb/redoubt/wal"
 )
 

@@ -14,7 +14,7 @@ import (
 // ErrReshardChanged reports that the resharding job is no longer at the revision that the caller has read.
 var ErrReshardChanged = errors.New("the resharding job has changed")
 
-// reshardKey holds the last resharding job. Its value belongs to package internal/jobs/reshard.
+// reshardKey holds the last resharding job. Its value belongs to package jobs/reshard.
 func (c *Cluster) reshardKey() string {
 	return etcdkeys.Cluster(c.name) + etcdkeys.Reshard
 }

@@ -6,7 +6,7 @@ import (
 	"log/slog"
 	"time"
 
-	"github.com/redoubtdb/redoubt/internal/base/backoff"
+	"github.com/redoubtdb/redoubt/internal/net/backoff"
 	clientv3 "go.etcd.io/etcd/client/v3"
 )
 

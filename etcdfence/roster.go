@@ -9,7 +9,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/redoubtdb/redoubt/internal/etcd/etcdkeys"
-	levels "github.com/redoubtdb/redoubt/internal/storage/level"
+	levels "github.com/redoubtdb/redoubt/wal/level"
 )
 
 func (k *keys) roster() string  { return k.shard + etcdkeys.ShardRoster }

@@ -6,9 +6,9 @@ import (
 	"testing"
 	"time"
 
-	format "github.com/redoubtdb/redoubt/internal/storage/level"
-	"github.com/redoubtdb/redoubt/internal/test/testenv"
+	"github.com/redoubtdb/redoubt/test/testenv"
 	"github.com/redoubtdb/redoubt/wal"
+	format "github.com/redoubtdb/redoubt/wal/level"
 )
 
 // abandonUpload appends a large entry whose upload stalls. Later uploads would succeed, and never count as stalled.

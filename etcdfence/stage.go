@@ -4,7 +4,7 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/redoubtdb/redoubt/internal/base/bufpool"
+	"github.com/redoubtdb/redoubt/internal/mem/bufpool"
 	"github.com/redoubtdb/redoubt/wal"
 	clientv3 "go.etcd.io/etcd/client/v3"
 )

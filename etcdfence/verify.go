@@ -17,7 +17,7 @@ func (k *keys) verifyRecord() string  { return k.verify() + "record" }
 func (k *keys) verifyRequest() string { return k.verify() + "request" }
 func (k *keys) verifyReports() string { return k.verify() + "reports/" }
 
-// Verification is a shard's keys under verify/. Package internal/history/verdict defines their values.
+// Verification is a shard's keys under verify/. Package snapshot/verdict defines their values.
 type Verification struct {
 	Record    []byte            // written by the primary; nil: none
 	Revision  int64             // at which Record was written

@@ -3,7 +3,7 @@ package etcdfence
 import (
 	"fmt"
 
-	"github.com/redoubtdb/redoubt/internal/base/broken"
+	"github.com/redoubtdb/redoubt/internal/broken"
 	"github.com/redoubtdb/redoubt/wal"
 )
 

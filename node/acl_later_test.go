@@ -6,9 +6,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/redoubtdb/redoubt/internal/test/testenv"
-	"github.com/redoubtdb/redoubt/node/acl"
-	"github.com/redoubtdb/redoubt/node/command/commandtest"
+	"github.com/redoubtdb/redoubt/data/acl"
+	"github.com/redoubtdb/redoubt/data/command/commandtest"
+	"github.com/redoubtdb/redoubt/test/testenv"
 )
 
 // TestACLFilesOfLaterServers reads the files that they save of users who name each of their commands

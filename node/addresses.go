@@ -5,7 +5,7 @@ import (
 	"strconv"
 
 	"github.com/redoubtdb/redoubt/internal/crypto/tlsfiles"
-	"github.com/redoubtdb/redoubt/node/internal/server"
+	"github.com/redoubtdb/redoubt/node/server"
 )
 
 // listen opens what the configuration names.

@@ -5,10 +5,10 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/redoubtdb/redoubt/data/keyspace"
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/buildinfo"
-	"github.com/redoubtdb/redoubt/node/internal/ops/admin"
-	"github.com/redoubtdb/redoubt/node/keyspace"
+	"github.com/redoubtdb/redoubt/node/ops/admin"
 	"github.com/redoubtdb/redoubt/snapshot"
 	"github.com/redoubtdb/redoubt/wal"
 )

@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/redoubtdb/redoubt/data/command"
 	"github.com/redoubtdb/redoubt/etcdfence"
-	"github.com/redoubtdb/redoubt/node/command"
 	"github.com/redoubtdb/redoubt/s3segments"
 	"github.com/redoubtdb/redoubt/wal"
 )

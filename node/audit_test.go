@@ -7,8 +7,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/redoubtdb/redoubt/data/command/commandtest"
 	"github.com/redoubtdb/redoubt/internal/telemetry/audit"
-	"github.com/redoubtdb/redoubt/node/command/commandtest"
 )
 
 // Failed logins and administrative commands are recorded without passwords, and with the address of the

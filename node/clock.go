@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
-	"github.com/redoubtdb/redoubt/node/internal/ops/timekeeper"
+	"github.com/redoubtdb/redoubt/node/ops/timekeeper"
 )
 
 // newTimekeeper connects a keeper to the node, of which only the clock and the store need to exist yet.

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
-	"github.com/redoubtdb/redoubt/node/internal/coord/membership"
-	"github.com/redoubtdb/redoubt/node/internal/pubsub/feed"
+	"github.com/redoubtdb/redoubt/node/coord/membership"
+	"github.com/redoubtdb/redoubt/node/pubsub/feed"
 )
 
 // ErrShardRemoved is returned by Run when the node's shard is no longer part of its cluster.

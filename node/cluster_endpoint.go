@@ -3,8 +3,8 @@ package node
 import (
 	"context"
 
-	"github.com/redoubtdb/redoubt/node/internal/forward/relay"
-	"github.com/redoubtdb/redoubt/node/internal/server"
+	"github.com/redoubtdb/redoubt/node/server"
+	"github.com/redoubtdb/redoubt/relay"
 )
 
 // startClusterEndpoint serves the cluster endpoint, if there is one. The nodes of a host share that port, and the one

@@ -4,8 +4,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/redoubtdb/redoubt/node/command"
-	"github.com/redoubtdb/redoubt/node/internal/engine"
+	"github.com/redoubtdb/redoubt/data/command"
+	"github.com/redoubtdb/redoubt/node/engine"
 )
 
 func configRows() []*command.Command {

@@ -7,11 +7,11 @@ import (
 	"testing"
 	"time"
 
-	"github.com/redoubtdb/redoubt/internal/test/testenv"
-	"github.com/redoubtdb/redoubt/node/command"
-	"github.com/redoubtdb/redoubt/node/command/commandtest"
-	"github.com/redoubtdb/redoubt/node/internal/engine/stats"
+	"github.com/redoubtdb/redoubt/data/command"
+	"github.com/redoubtdb/redoubt/data/command/commandtest"
+	"github.com/redoubtdb/redoubt/node/engine/stats"
 	"github.com/redoubtdb/redoubt/snapshot"
+	"github.com/redoubtdb/redoubt/test/testenv"
 )
 
 func TestShownArgs(t *testing.T) {

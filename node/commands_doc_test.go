@@ -10,10 +10,10 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/redoubtdb/redoubt/internal/test/testenv"
-	"github.com/redoubtdb/redoubt/node/command"
-	"github.com/redoubtdb/redoubt/node/internal/cluster/routing"
-	"github.com/redoubtdb/redoubt/node/internal/ops/admin"
+	"github.com/redoubtdb/redoubt/data/command"
+	"github.com/redoubtdb/redoubt/node/ops/admin"
+	"github.com/redoubtdb/redoubt/node/routing"
+	"github.com/redoubtdb/redoubt/test/testenv"
 )
 
 var updateCommands = flag.Bool("update", false, "regenerate docs/reference/commands.md")

@@ -7,8 +7,8 @@ import (
 	"net"
 	"strings"
 
-	"github.com/redoubtdb/redoubt/node/internal/cluster"
-	"github.com/redoubtdb/redoubt/node/internal/server"
+	"github.com/redoubtdb/redoubt/node/server"
+	"github.com/redoubtdb/redoubt/relay/cluster"
 )
 
 // clusterMode reports whether any port of the node speaks the cluster protocol.

@@ -1,4 +1,5 @@
-// Package node implements a Redoubt server, which is the primary or a replica of one shard.
+// Package node implements a Redoubt server, which is the primary or a replica of one shard. The folder has what needs
+// a running node: connections, the engine, and the coordination with other nodes. README.md describes those parts.
 //
 // # Files
 //
@@ -10,15 +11,15 @@
 //	cmd_*, settings, managed_* server commands, CONFIG, and configuration from etcd
 //	cluster*                   what cluster mode adds to the ports, the registration and a term
 //
-// Package internal/server handles connections, and package internal/engine executes their commands. Package
-// keyspace holds the data, package command implements the commands on it, and package resp the protocol.
+// Package server handles connections, and package engine executes their commands. The values and the
+// commands on them are in the folder data.
 //
 // These packages own their state. New gives them the few functions that they need of the node:
 //
-//	internal/coord/membership  the topology, the view of the cluster, and connections to other shards
-//	internal/ops/snapshotter   automatic snapshots
-//	internal/ops/metrics       Prometheus metrics
-//	internal/ops/insights      samples, hot keys and large keys for observers
+//	coord/membership  the topology, the view of the cluster, and connections to other shards
+//	ops/snapshotter   automatic snapshots
+//	ops/metrics       Prometheus metrics
+//	ops/insights      samples, hot keys and large keys for observers
 //
 // # Roles
 //
@@ -31,7 +32,7 @@
 // stepped down in a planned failover, or that is not the named successor, waits 2 s. The winner appends its
 // epoch's opening entry before it serves. When its term ends, a primary closes every connection that waits
 // for a commit. If it has executed anything that is not committed, it serves nothing until it has committed that
-// in a later term (package internal/coord/kept), or has reloaded.
+// in a later term (package coord/kept), or has reloaded.
 //
 // # Back-pressure
 //

@@ -5,10 +5,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/redoubtdb/redoubt/internal/crypto/keyring"
-	"github.com/redoubtdb/redoubt/internal/storage/level"
-	"github.com/redoubtdb/redoubt/internal/test/keytest"
-	"github.com/redoubtdb/redoubt/internal/test/sim/fabric"
+	"github.com/redoubtdb/redoubt/snapshot/keyring"
+	"github.com/redoubtdb/redoubt/test/keytest"
+	"github.com/redoubtdb/redoubt/test/sim/fabric"
+	"github.com/redoubtdb/redoubt/wal/level"
 )
 
 // keyedShard is a simulated shard whose nodes restart with other master keys.

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/internal/telemetry/insight"
-	"github.com/redoubtdb/redoubt/node/observer"
+	"github.com/redoubtdb/redoubt/relay/observer"
 )
 
 func TestWithdrawnEndpointAnswersProbes(t *testing.T) {

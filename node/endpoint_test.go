@@ -13,10 +13,10 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"github.com/redoubtdb/redoubt/data/command/commandtest"
 	"github.com/redoubtdb/redoubt/etcdfence"
-	"github.com/redoubtdb/redoubt/internal/test/testenv"
-	"github.com/redoubtdb/redoubt/node/command/commandtest"
-	"github.com/redoubtdb/redoubt/node/endpoint"
+	"github.com/redoubtdb/redoubt/relay/endpoint"
+	"github.com/redoubtdb/redoubt/test/testenv"
 )
 
 // holding holds an endpoint of a cluster until the test ends.

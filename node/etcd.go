@@ -6,9 +6,9 @@ import (
 	"log/slog"
 	"strings"
 
+	"github.com/redoubtdb/redoubt/data/command"
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/etcd/etcdset"
-	"github.com/redoubtdb/redoubt/node/command"
 )
 
 // placeShard decides the shard's etcd cluster, if this is its first node. It must precede every request for the shard.

@@ -10,12 +10,12 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"github.com/redoubtdb/redoubt/data/command/commandtest"
+	"github.com/redoubtdb/redoubt/data/scriptset"
 	"github.com/redoubtdb/redoubt/etcdfence"
-	"github.com/redoubtdb/redoubt/internal/storage/scriptset"
-	"github.com/redoubtdb/redoubt/internal/test/sim/fabric"
-	"github.com/redoubtdb/redoubt/internal/test/sim/mems3"
-	"github.com/redoubtdb/redoubt/internal/test/testenv"
-	"github.com/redoubtdb/redoubt/node/command/commandtest"
+	"github.com/redoubtdb/redoubt/test/sim/fabric"
+	"github.com/redoubtdb/redoubt/test/sim/mems3"
+	"github.com/redoubtdb/redoubt/test/testenv"
 )
 
 // pair is a shard of two nodes with all ports, for tests of what clients see in a planned failover.

@@ -3,7 +3,7 @@ package node
 import (
 	"testing"
 
-	"github.com/redoubtdb/redoubt/node/command/commandtest"
+	"github.com/redoubtdb/redoubt/data/command/commandtest"
 )
 
 func TestTrackingSurvivesPlannedFailovers(t *testing.T) {

@@ -10,9 +10,9 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
-	"github.com/redoubtdb/redoubt/internal/storage/level"
-	"github.com/redoubtdb/redoubt/internal/test/testenv"
 	"github.com/redoubtdb/redoubt/snapshot"
+	"github.com/redoubtdb/redoubt/test/testenv"
+	"github.com/redoubtdb/redoubt/wal/level"
 )
 
 // Function libraries are there after a hand-over, after a restart from the log, and after one from a snapshot; they count

@@ -10,10 +10,10 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
-	"github.com/redoubtdb/redoubt/internal/test/bubble"
-	"github.com/redoubtdb/redoubt/internal/test/sim/world"
-	"github.com/redoubtdb/redoubt/internal/test/testenv"
-	"github.com/redoubtdb/redoubt/node/internal/engine"
+	"github.com/redoubtdb/redoubt/node/engine"
+	"github.com/redoubtdb/redoubt/test/bubble"
+	"github.com/redoubtdb/redoubt/test/sim/world"
+	"github.com/redoubtdb/redoubt/test/testenv"
 )
 
 // simulated starts nodes on an in-memory etcd, S3 and network, under virtual time.

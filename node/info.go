@@ -4,7 +4,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/redoubtdb/redoubt/node/internal/engine"
+	"github.com/redoubtdb/redoubt/node/engine"
 )
 
 // infoField writes one field of INFO.

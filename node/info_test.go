@@ -6,8 +6,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/redoubtdb/redoubt/internal/test/testenv"
-	"github.com/redoubtdb/redoubt/node/command/commandtest"
+	"github.com/redoubtdb/redoubt/data/command/commandtest"
+	"github.com/redoubtdb/redoubt/test/testenv"
 )
 
 // Alerts divide used_memory by maxmemory, so writes must be refused exactly when that exceeds 1.

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/internal/telemetry/insight"
-	"github.com/redoubtdb/redoubt/node/internal/ops/insights"
+	"github.com/redoubtdb/redoubt/node/ops/insights"
 )
 
 // newInsights connects a collector to the node. The server does not exist yet.

@@ -8,13 +8,13 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/redoubtdb/redoubt/data/command/commandtest"
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/telemetry/insight"
-	"github.com/redoubtdb/redoubt/internal/test/testenv"
-	"github.com/redoubtdb/redoubt/node/command/commandtest"
-	"github.com/redoubtdb/redoubt/node/internal/engine"
-	"github.com/redoubtdb/redoubt/node/internal/forward/channel"
-	"github.com/redoubtdb/redoubt/node/observer"
+	"github.com/redoubtdb/redoubt/node/engine"
+	"github.com/redoubtdb/redoubt/relay/channel"
+	"github.com/redoubtdb/redoubt/relay/observer"
+	"github.com/redoubtdb/redoubt/test/testenv"
 )
 
 // The channel lets relays in too, and every host may register one for any cluster.

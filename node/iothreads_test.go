@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
-	"github.com/redoubtdb/redoubt/node/internal/server"
+	"github.com/redoubtdb/redoubt/node/server"
 )
 
 // CONFIG GET shows the number in effect, and a parameter group's value counts as applied even if it is another.

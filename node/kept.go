@@ -10,9 +10,9 @@ import (
 
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/etcd/locality"
-	"github.com/redoubtdb/redoubt/node/internal/coord/kept"
-	"github.com/redoubtdb/redoubt/node/internal/engine"
-	"github.com/redoubtdb/redoubt/node/internal/ops/repair"
+	"github.com/redoubtdb/redoubt/node/coord/kept"
+	"github.com/redoubtdb/redoubt/node/engine"
+	"github.com/redoubtdb/redoubt/node/ops/repair"
 	"github.com/redoubtdb/redoubt/wal"
 )
 

@@ -5,10 +5,10 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/redoubtdb/redoubt/data/command"
 	"github.com/redoubtdb/redoubt/node"
-	"github.com/redoubtdb/redoubt/node/command"
-	"github.com/redoubtdb/redoubt/node/internal/engine"
-	"github.com/redoubtdb/redoubt/node/internal/engine/enginetest"
+	"github.com/redoubtdb/redoubt/node/engine"
+	"github.com/redoubtdb/redoubt/node/engine/enginetest"
 )
 
 // Key patterns protect only the keys that a request names. Every command that names none, or uses others too,

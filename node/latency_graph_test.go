@@ -4,8 +4,8 @@ import (
 	"regexp"
 	"testing"
 
-	"github.com/redoubtdb/redoubt/internal/test/testenv"
-	"github.com/redoubtdb/redoubt/node/command/commandtest"
+	"github.com/redoubtdb/redoubt/data/command/commandtest"
+	"github.com/redoubtdb/redoubt/test/testenv"
 )
 
 // TestLatencyGraphEqualsRedis draws one column, and then one more of another height.

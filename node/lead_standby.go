@@ -7,8 +7,8 @@ import (
 	"sync"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
-	"github.com/redoubtdb/redoubt/node/internal/coord/standby"
-	"github.com/redoubtdb/redoubt/node/internal/engine"
+	"github.com/redoubtdb/redoubt/node/coord/standby"
+	"github.com/redoubtdb/redoubt/node/engine"
 	"github.com/redoubtdb/redoubt/wal"
 )
 

@@ -5,7 +5,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/redoubtdb/redoubt/node/internal/server"
+	"github.com/redoubtdb/redoubt/node/server"
 	"github.com/redoubtdb/redoubt/s3segments"
 )
 

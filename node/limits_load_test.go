@@ -6,9 +6,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/redoubtdb/redoubt/internal/test/sim/fabric"
-	"github.com/redoubtdb/redoubt/internal/test/sim/mems3"
-	"github.com/redoubtdb/redoubt/node/command/commandtest"
+	"github.com/redoubtdb/redoubt/data/command/commandtest"
+	"github.com/redoubtdb/redoubt/test/sim/fabric"
+	"github.com/redoubtdb/redoubt/test/sim/mems3"
 )
 
 func expectNumberSetting(t *testing.T, c *commandtest.Talker, name string, want int) {

@@ -6,14 +6,14 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/redoubtdb/redoubt/data/command"
+	"github.com/redoubtdb/redoubt/data/keyspace"
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/buildinfo"
-	"github.com/redoubtdb/redoubt/internal/crypto/keyring"
 	"github.com/redoubtdb/redoubt/internal/crypto/masterkey"
-	"github.com/redoubtdb/redoubt/node/command"
-	"github.com/redoubtdb/redoubt/node/keyspace"
 	"github.com/redoubtdb/redoubt/s3segments"
 	"github.com/redoubtdb/redoubt/snapshot"
+	"github.com/redoubtdb/redoubt/snapshot/keyring"
 	"github.com/redoubtdb/redoubt/wal"
 )
 

@@ -7,13 +7,13 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
-	"github.com/redoubtdb/redoubt/internal/history/scrub"
-	"github.com/redoubtdb/redoubt/internal/storage/bucketkeys"
 	"github.com/redoubtdb/redoubt/internal/telemetry/insight"
-	"github.com/redoubtdb/redoubt/internal/test/keytest"
-	"github.com/redoubtdb/redoubt/internal/test/sim/fabric"
-	"github.com/redoubtdb/redoubt/internal/test/sim/mems3"
 	"github.com/redoubtdb/redoubt/s3segments"
+	"github.com/redoubtdb/redoubt/s3segments/bucketkeys"
+	"github.com/redoubtdb/redoubt/snapshot/scrub"
+	"github.com/redoubtdb/redoubt/test/keytest"
+	"github.com/redoubtdb/redoubt/test/sim/fabric"
+	"github.com/redoubtdb/redoubt/test/sim/mems3"
 )
 
 // sealedShard returns a primary whose only write is sealed, and whose next periodic check of the log is minutes away.

@@ -4,8 +4,8 @@ import (
 	"context"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
-	"github.com/redoubtdb/redoubt/internal/crypto/keyring"
-	"github.com/redoubtdb/redoubt/node/internal/engine"
+	"github.com/redoubtdb/redoubt/node/engine"
+	"github.com/redoubtdb/redoubt/snapshot/keyring"
 )
 
 // prepareLogins reads what a node needs for logins that move between nodes. It does not depend on object storage,

@@ -9,11 +9,11 @@ import (
 	"testing"
 	"time"
 
+	"github.com/redoubtdb/redoubt/data/command/commandtest"
 	"github.com/redoubtdb/redoubt/etcdfence"
-	"github.com/redoubtdb/redoubt/internal/test/keytest"
-	"github.com/redoubtdb/redoubt/internal/test/testenv"
-	"github.com/redoubtdb/redoubt/node/command/commandtest"
-	"github.com/redoubtdb/redoubt/node/internal/forward/channel"
+	"github.com/redoubtdb/redoubt/relay/channel"
+	"github.com/redoubtdb/redoubt/test/keytest"
+	"github.com/redoubtdb/redoubt/test/testenv"
 )
 
 // stateFromEtcd builds a sidecar's state from what etcd stores in plaintext: the hash seed and a password's hash.

@@ -13,10 +13,10 @@ import (
 	"testing"
 	"time"
 
+	"github.com/redoubtdb/redoubt/data/command/commandtest"
 	"github.com/redoubtdb/redoubt/etcdfence"
-	"github.com/redoubtdb/redoubt/internal/test/testenv"
-	"github.com/redoubtdb/redoubt/node/command/commandtest"
-	"github.com/redoubtdb/redoubt/node/internal/forward/channel"
+	"github.com/redoubtdb/redoubt/relay/channel"
+	"github.com/redoubtdb/redoubt/test/testenv"
 )
 
 // fakeRelay is a registered relay whose requests the test writes.

@@ -17,11 +17,11 @@ import (
 	"go.etcd.io/etcd/server/v3/etcdserver/api/v3client"
 	"go.uber.org/zap"
 
-	"github.com/redoubtdb/redoubt/internal/dev/objectserver"
-	"github.com/redoubtdb/redoubt/internal/test/testenv"
-	"github.com/redoubtdb/redoubt/node/command/commandtest"
-	"github.com/redoubtdb/redoubt/node/internal/iobuf"
+	"github.com/redoubtdb/redoubt/data/command/commandtest"
+	"github.com/redoubtdb/redoubt/dev/objectserver"
+	"github.com/redoubtdb/redoubt/internal/mem/iobuf"
 	"github.com/redoubtdb/redoubt/s3segments"
+	"github.com/redoubtdb/redoubt/test/testenv"
 )
 
 // member is one embedded etcd member for all tests of the package, etcd a client

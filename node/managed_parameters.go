@@ -7,7 +7,7 @@ import (
 
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/config"
-	"github.com/redoubtdb/redoubt/node/internal/engine"
+	"github.com/redoubtdb/redoubt/node/engine"
 )
 
 // Managed parameters are the same on all nodes of a cluster: each follows them in etcd and

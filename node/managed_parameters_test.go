@@ -7,10 +7,10 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/redoubtdb/redoubt/data/command/commandtest"
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/config"
-	"github.com/redoubtdb/redoubt/internal/test/testenv"
-	"github.com/redoubtdb/redoubt/node/command/commandtest"
+	"github.com/redoubtdb/redoubt/test/testenv"
 )
 
 // TestManagedParameters: they are set on primary and replica while these run, go back when

@@ -10,7 +10,7 @@ import (
 
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/crypto/idtoken"
-	"github.com/redoubtdb/redoubt/node/internal/auth/tokens"
+	"github.com/redoubtdb/redoubt/node/auth/tokens"
 )
 
 // followIssuerKeys gives a verifier the keys in etcd, and passes its requests for new ones on, until ctx ends.

@@ -14,16 +14,16 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/redoubtdb/redoubt/data/acl"
+	"github.com/redoubtdb/redoubt/data/command/commandtest"
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/crypto/idtoken"
 	"github.com/redoubtdb/redoubt/internal/crypto/tlsfiles"
 	"github.com/redoubtdb/redoubt/internal/telemetry/audit"
 	"github.com/redoubtdb/redoubt/internal/telemetry/insight"
-	"github.com/redoubtdb/redoubt/internal/test/oidcstub"
-	"github.com/redoubtdb/redoubt/internal/test/testenv"
-	"github.com/redoubtdb/redoubt/node/acl"
-	"github.com/redoubtdb/redoubt/node/command/commandtest"
-	"github.com/redoubtdb/redoubt/node/endpoint"
+	"github.com/redoubtdb/redoubt/relay/endpoint"
+	"github.com/redoubtdb/redoubt/test/oidcstub"
+	"github.com/redoubtdb/redoubt/test/testenv"
 )
 
 // tokenShard has two nodes with TLS, and the user app, who logs in with tokens. The test acts as the control plane.

@@ -9,10 +9,10 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/redoubtdb/redoubt/data/acl"
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/crypto/idtoken"
 	"github.com/redoubtdb/redoubt/internal/etcd/userrules"
-	"github.com/redoubtdb/redoubt/node/acl"
 )
 
 // Managed users are the same on all nodes of a cluster: each follows them in etcd. A node

@@ -9,11 +9,11 @@ import (
 	"testing"
 	"time"
 
+	"github.com/redoubtdb/redoubt/data/acl"
+	"github.com/redoubtdb/redoubt/data/command/commandtest"
 	"github.com/redoubtdb/redoubt/etcdfence"
-	"github.com/redoubtdb/redoubt/internal/test/testenv"
-	"github.com/redoubtdb/redoubt/node/acl"
-	"github.com/redoubtdb/redoubt/node/command/commandtest"
-	"github.com/redoubtdb/redoubt/node/internal/auth/users"
+	"github.com/redoubtdb/redoubt/node/auth/users"
+	"github.com/redoubtdb/redoubt/test/testenv"
 )
 
 func TestManagedUsersUpdate(t *testing.T) {

@@ -6,10 +6,10 @@ import (
 	"errors"
 	"time"
 
-	"github.com/redoubtdb/redoubt/node/internal/forward/channel"
-	"github.com/redoubtdb/redoubt/node/internal/forward/relay"
-	"github.com/redoubtdb/redoubt/node/internal/pubsub/broker"
-	"github.com/redoubtdb/redoubt/node/resp"
+	"github.com/redoubtdb/redoubt/internal/resp"
+	"github.com/redoubtdb/redoubt/node/pubsub/broker"
+	"github.com/redoubtdb/redoubt/relay"
+	"github.com/redoubtdb/redoubt/relay/channel"
 )
 
 const (

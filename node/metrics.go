@@ -6,10 +6,10 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/redoubtdb/redoubt/internal/buildinfo"
-	"github.com/redoubtdb/redoubt/internal/history/verdict"
-	"github.com/redoubtdb/redoubt/node/internal/memory/defrag"
-	"github.com/redoubtdb/redoubt/node/internal/ops/metrics"
+	"github.com/redoubtdb/redoubt/node/memory/defrag"
+	"github.com/redoubtdb/redoubt/node/ops/metrics"
 	"github.com/redoubtdb/redoubt/s3segments"
+	"github.com/redoubtdb/redoubt/snapshot/verdict"
 )
 
 // NewStoreMetrics registers the metrics of an object store; its result goes into

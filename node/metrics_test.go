@@ -6,7 +6,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/redoubtdb/redoubt/internal/test/testenv"
+	"github.com/redoubtdb/redoubt/test/testenv"
 )
 
 // TestHealthWhileACommandRuns: who asks how a node fares does not wait for the command

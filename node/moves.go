@@ -4,9 +4,9 @@ import (
 	"context"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
-	"github.com/redoubtdb/redoubt/internal/history/clusterlog"
 	"github.com/redoubtdb/redoubt/internal/slot/migration"
-	"github.com/redoubtdb/redoubt/node/internal/coord/movedriver"
+	"github.com/redoubtdb/redoubt/node/coord/movedriver"
+	"github.com/redoubtdb/redoubt/snapshot/clusterlog"
 )
 
 // slotsBeforeRecovery returns the slots that a recovered shard of a sharded cluster has started with, if it has

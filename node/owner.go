@@ -7,10 +7,10 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
-	"github.com/redoubtdb/redoubt/internal/cadence"
-	"github.com/redoubtdb/redoubt/internal/history/ownership"
+	"github.com/redoubtdb/redoubt/internal/sys/cadence"
 	"github.com/redoubtdb/redoubt/s3segments"
 	"github.com/redoubtdb/redoubt/snapshot"
+	"github.com/redoubtdb/redoubt/snapshot/ownership"
 )
 
 const (

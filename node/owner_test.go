@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/redoubtdb/redoubt/internal/dev/objectserver"
+	"github.com/redoubtdb/redoubt/dev/objectserver"
 	"github.com/redoubtdb/redoubt/s3segments"
 )
 

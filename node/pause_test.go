@@ -7,8 +7,8 @@ import (
 	"testing"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
-	"github.com/redoubtdb/redoubt/internal/test/testenv"
-	"github.com/redoubtdb/redoubt/node/internal/engine"
+	"github.com/redoubtdb/redoubt/node/engine"
+	"github.com/redoubtdb/redoubt/test/testenv"
 )
 
 // A planned hand-over during a pause: what is paused is told where it stands, and the

@@ -16,13 +16,13 @@ import (
 
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/crypto/pki"
-	"github.com/redoubtdb/redoubt/internal/region/writable"
 	"github.com/redoubtdb/redoubt/internal/telemetry/audit"
 	"github.com/redoubtdb/redoubt/internal/telemetry/insight"
-	"github.com/redoubtdb/redoubt/internal/test/testenv"
-	"github.com/redoubtdb/redoubt/node/endpoint"
-	"github.com/redoubtdb/redoubt/node/internal/forward/channel"
-	"github.com/redoubtdb/redoubt/node/observer"
+	"github.com/redoubtdb/redoubt/region/writable"
+	"github.com/redoubtdb/redoubt/relay/channel"
+	"github.com/redoubtdb/redoubt/relay/endpoint"
+	"github.com/redoubtdb/redoubt/relay/observer"
+	"github.com/redoubtdb/redoubt/test/testenv"
 )
 
 // probed is a primary with a plain port, a TLS port and an endpoint.

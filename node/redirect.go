@@ -1,8 +1,8 @@
 package node
 
 import (
-	"github.com/redoubtdb/redoubt/node/internal/engine"
-	"github.com/redoubtdb/redoubt/node/internal/ops/admin"
+	"github.com/redoubtdb/redoubt/node/engine"
+	"github.com/redoubtdb/redoubt/node/ops/admin"
 )
 
 var _ engine.PrimaryFinder = host{}

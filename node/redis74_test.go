@@ -8,9 +8,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/redoubtdb/redoubt/data/command/commandtest"
 	"github.com/redoubtdb/redoubt/internal/buildinfo"
-	"github.com/redoubtdb/redoubt/internal/test/testenv"
-	"github.com/redoubtdb/redoubt/node/command/commandtest"
+	"github.com/redoubtdb/redoubt/test/testenv"
 )
 
 func replyOf(t *testing.T, c *commandtest.Client, args ...string) commandtest.Value {

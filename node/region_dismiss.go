@@ -5,11 +5,11 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
-	"github.com/redoubtdb/redoubt/internal/base/backoff"
 	"github.com/redoubtdb/redoubt/internal/config"
-	"github.com/redoubtdb/redoubt/internal/region/pairing"
-	"github.com/redoubtdb/redoubt/internal/region/pairing/pairstore"
-	"github.com/redoubtdb/redoubt/node/internal/engine"
+	"github.com/redoubtdb/redoubt/internal/net/backoff"
+	"github.com/redoubtdb/redoubt/node/engine"
+	"github.com/redoubtdb/redoubt/region/pairing"
+	"github.com/redoubtdb/redoubt/region/pairing/pairstore"
 )
 
 const (

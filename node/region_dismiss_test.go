@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
-	"github.com/redoubtdb/redoubt/internal/region/pairing"
+	"github.com/redoubtdb/redoubt/region/pairing"
 )
 
 func TestOnlyAFormerPrimaryDismisses(t *testing.T) {

@@ -8,10 +8,10 @@ import (
 
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/crypto/masterkey"
-	"github.com/redoubtdb/redoubt/internal/region/mirror"
-	"github.com/redoubtdb/redoubt/internal/region/pairing/pairstore"
-	"github.com/redoubtdb/redoubt/node/internal/coord/standby"
-	"github.com/redoubtdb/redoubt/node/internal/engine"
+	"github.com/redoubtdb/redoubt/node/coord/standby"
+	"github.com/redoubtdb/redoubt/node/engine"
+	"github.com/redoubtdb/redoubt/region/mirror"
+	"github.com/redoubtdb/redoubt/region/pairing/pairstore"
 )
 
 const (

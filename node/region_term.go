@@ -6,7 +6,7 @@ import (
 	"sync"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
-	"github.com/redoubtdb/redoubt/node/internal/coord/standby"
+	"github.com/redoubtdb/redoubt/node/coord/standby"
 	"github.com/redoubtdb/redoubt/s3segments"
 	"github.com/redoubtdb/redoubt/wal"
 )

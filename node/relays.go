@@ -11,11 +11,11 @@ import (
 
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/crypto/tlsfiles"
-	"github.com/redoubtdb/redoubt/node/internal/forward/channel"
-	"github.com/redoubtdb/redoubt/node/internal/forward/discovery"
-	"github.com/redoubtdb/redoubt/node/internal/forward/relay"
-	"github.com/redoubtdb/redoubt/node/internal/ops/metrics"
-	"github.com/redoubtdb/redoubt/node/internal/server"
+	"github.com/redoubtdb/redoubt/node/ops/metrics"
+	"github.com/redoubtdb/redoubt/node/server"
+	"github.com/redoubtdb/redoubt/relay"
+	"github.com/redoubtdb/redoubt/relay/channel"
+	"github.com/redoubtdb/redoubt/relay/discovery"
 )
 
 // takesClients lets other nodes, and relays, pass clients on to this one, on the ports of clients.

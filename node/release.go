@@ -4,9 +4,9 @@ import (
 	"context"
 	"time"
 
-	"github.com/redoubtdb/redoubt/internal/base/memlimit"
-	"github.com/redoubtdb/redoubt/node/internal/engine"
-	"github.com/redoubtdb/redoubt/node/internal/memory/defrag"
+	"github.com/redoubtdb/redoubt/internal/mem/memlimit"
+	"github.com/redoubtdb/redoubt/node/engine"
+	"github.com/redoubtdb/redoubt/node/memory/defrag"
 )
 
 // releaseEvery is how often a node looks for memory to give back.

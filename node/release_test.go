@@ -7,9 +7,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/redoubtdb/redoubt/internal/test/testenv"
-	"github.com/redoubtdb/redoubt/node/command/commandtest"
-	"github.com/redoubtdb/redoubt/node/internal/ops/admin"
+	"github.com/redoubtdb/redoubt/data/command/commandtest"
+	"github.com/redoubtdb/redoubt/node/ops/admin"
+	"github.com/redoubtdb/redoubt/test/testenv"
 )
 
 // ask returns the reply to a request, which must be no error.

@@ -6,11 +6,11 @@ import (
 	"log/slog"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
-	"github.com/redoubtdb/redoubt/internal/crypto/keyring"
-	"github.com/redoubtdb/redoubt/internal/history/clusterlog"
-	"github.com/redoubtdb/redoubt/internal/jobs/admin"
-	"github.com/redoubtdb/redoubt/internal/jobs/recovery"
+	"github.com/redoubtdb/redoubt/jobs/admin"
+	"github.com/redoubtdb/redoubt/jobs/recovery"
 	"github.com/redoubtdb/redoubt/node"
+	"github.com/redoubtdb/redoubt/snapshot/clusterlog"
+	"github.com/redoubtdb/redoubt/snapshot/keyring"
 )
 
 func runRecovery(ctx context.Context, c node.Config, keys *keyring.Keys, all, acceptLoss bool) (_ string, err error) {

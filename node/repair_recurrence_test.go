@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
-	"github.com/redoubtdb/redoubt/internal/history/verdict"
 	"github.com/redoubtdb/redoubt/snapshot"
+	"github.com/redoubtdb/redoubt/snapshot/verdict"
 )
 
 // keepCorrupting gives a replica a wrong value after each load, and returns how often it has loaded.

@@ -10,12 +10,12 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
-	"github.com/redoubtdb/redoubt/internal/base/printable"
-	"github.com/redoubtdb/redoubt/internal/cadence"
 	"github.com/redoubtdb/redoubt/internal/etcd/etcderr"
-	"github.com/redoubtdb/redoubt/internal/history/rescue"
-	"github.com/redoubtdb/redoubt/node/internal/ops/repair"
+	"github.com/redoubtdb/redoubt/internal/sys/cadence"
+	"github.com/redoubtdb/redoubt/internal/text/printable"
+	"github.com/redoubtdb/redoubt/node/ops/repair"
 	"github.com/redoubtdb/redoubt/s3segments"
+	"github.com/redoubtdb/redoubt/snapshot/rescue"
 	"github.com/redoubtdb/redoubt/wal"
 )
 

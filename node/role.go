@@ -1,6 +1,6 @@
 package node
 
-import "github.com/redoubtdb/redoubt/node/internal/engine"
+import "github.com/redoubtdb/redoubt/node/engine"
 
 // Role is what a node is to its shard at a moment.
 type Role = engine.Role

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
-	"github.com/redoubtdb/redoubt/internal/crypto/keyring"
-	"github.com/redoubtdb/redoubt/internal/storage/level"
+	"github.com/redoubtdb/redoubt/snapshot/keyring"
+	"github.com/redoubtdb/redoubt/wal/level"
 )
 
 // roster keeps a keyring.Roster in etcd. A primary without a master key stores it too, for a successor that has one.

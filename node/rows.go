@@ -3,9 +3,9 @@ package node
 import (
 	"sync"
 
-	"github.com/redoubtdb/redoubt/node/command"
-	"github.com/redoubtdb/redoubt/node/internal/engine"
-	"github.com/redoubtdb/redoubt/node/internal/ops/admin"
+	"github.com/redoubtdb/redoubt/data/command"
+	"github.com/redoubtdb/redoubt/node/engine"
+	"github.com/redoubtdb/redoubt/node/ops/admin"
 )
 
 // Table is the command table of every node: the commands on data and those of

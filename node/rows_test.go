@@ -4,7 +4,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/redoubtdb/redoubt/node/command"
+	"github.com/redoubtdb/redoubt/data/command"
 )
 
 // TestRowsStateTheirFacts refuses a row that leaves out a fact for which there is no safe default.

@@ -8,8 +8,8 @@ import (
 
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/etcd/etcdhash"
-	"github.com/redoubtdb/redoubt/internal/history/clusterlog"
-	"github.com/redoubtdb/redoubt/internal/history/scrub"
+	"github.com/redoubtdb/redoubt/snapshot/clusterlog"
+	"github.com/redoubtdb/redoubt/snapshot/scrub"
 )
 
 // scrubbing is a leader's duty to scrub its shard's objects, and to compare the members of its etcd.

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
-	"github.com/redoubtdb/redoubt/internal/dataset/keyfilter"
 	"github.com/redoubtdb/redoubt/s3segments"
+	"github.com/redoubtdb/redoubt/snapshot/keyfilter"
 	"github.com/redoubtdb/redoubt/wal"
 )
 

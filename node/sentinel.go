@@ -7,7 +7,7 @@ import (
 
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/buildinfo"
-	"github.com/redoubtdb/redoubt/node/internal/server/sentinel"
+	"github.com/redoubtdb/redoubt/relay/sentinel"
 )
 
 // sentinelClients is how many clients may ask the sentinel at the same time. The limit on open

@@ -12,16 +12,16 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/redoubtdb/redoubt/internal/base/memlimit"
 	"github.com/redoubtdb/redoubt/internal/config"
+	"github.com/redoubtdb/redoubt/internal/config/autosnap"
 	"github.com/redoubtdb/redoubt/internal/crypto/tlsfiles"
-	"github.com/redoubtdb/redoubt/internal/storage/autosnap"
-	"github.com/redoubtdb/redoubt/node/internal/cluster"
-	"github.com/redoubtdb/redoubt/node/internal/engine"
-	"github.com/redoubtdb/redoubt/node/internal/memory/defrag"
-	"github.com/redoubtdb/redoubt/node/internal/ops/snapshotter"
-	"github.com/redoubtdb/redoubt/node/internal/ops/verifier"
-	"github.com/redoubtdb/redoubt/node/internal/server"
+	"github.com/redoubtdb/redoubt/internal/mem/memlimit"
+	"github.com/redoubtdb/redoubt/node/engine"
+	"github.com/redoubtdb/redoubt/node/memory/defrag"
+	"github.com/redoubtdb/redoubt/node/ops/snapshotter"
+	"github.com/redoubtdb/redoubt/node/ops/verifier"
+	"github.com/redoubtdb/redoubt/node/server"
+	"github.com/redoubtdb/redoubt/relay/cluster"
 )
 
 // settings holds the values that CONFIG GET shows and CONFIG SET changes, except those that the engine keeps.

@@ -13,14 +13,14 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/redoubtdb/redoubt/data/keyspace"
 	"github.com/redoubtdb/redoubt/internal/config"
 	"github.com/redoubtdb/redoubt/internal/crypto/tlsfiles"
-	"github.com/redoubtdb/redoubt/node/internal/cluster"
-	"github.com/redoubtdb/redoubt/node/internal/engine"
-	"github.com/redoubtdb/redoubt/node/internal/engine/stats"
-	"github.com/redoubtdb/redoubt/node/internal/memory/eviction"
-	"github.com/redoubtdb/redoubt/node/internal/server"
-	"github.com/redoubtdb/redoubt/node/keyspace"
+	"github.com/redoubtdb/redoubt/node/engine"
+	"github.com/redoubtdb/redoubt/node/engine/stats"
+	"github.com/redoubtdb/redoubt/node/memory/eviction"
+	"github.com/redoubtdb/redoubt/node/server"
+	"github.com/redoubtdb/redoubt/relay/cluster"
 )
 
 // binding says where a node keeps the value of a setting. Both functions are called with the engine's lock held.

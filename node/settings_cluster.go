@@ -4,8 +4,8 @@ import (
 	"strconv"
 
 	"github.com/redoubtdb/redoubt/internal/config"
-	"github.com/redoubtdb/redoubt/node/internal/cluster"
-	"github.com/redoubtdb/redoubt/node/internal/engine"
+	"github.com/redoubtdb/redoubt/node/engine"
+	"github.com/redoubtdb/redoubt/relay/cluster"
 )
 
 // announce changes what cluster clients are told of the node. The engine's lock is held.

@@ -6,12 +6,12 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/redoubtdb/redoubt/data/keyspace"
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/config"
-	"github.com/redoubtdb/redoubt/node/internal/engine"
-	"github.com/redoubtdb/redoubt/node/internal/memory/eviction"
-	"github.com/redoubtdb/redoubt/node/internal/server"
-	"github.com/redoubtdb/redoubt/node/keyspace"
+	"github.com/redoubtdb/redoubt/node/engine"
+	"github.com/redoubtdb/redoubt/node/memory/eviction"
+	"github.com/redoubtdb/redoubt/node/server"
 	"github.com/redoubtdb/redoubt/s3segments"
 )
 

@@ -4,8 +4,8 @@ import (
 	"slices"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
-	"github.com/redoubtdb/redoubt/node/internal/forward/discovery"
-	"github.com/redoubtdb/redoubt/node/internal/server"
+	"github.com/redoubtdb/redoubt/node/server"
+	"github.com/redoubtdb/redoubt/relay/discovery"
 )
 
 // sidecarView is what n tells a sidecar, which has not logged in.

@@ -10,10 +10,10 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/redoubtdb/redoubt/data/command/commandtest"
 	"github.com/redoubtdb/redoubt/internal/crypto/tlsfiles"
-	"github.com/redoubtdb/redoubt/internal/test/testenv"
-	"github.com/redoubtdb/redoubt/node/command/commandtest"
-	"github.com/redoubtdb/redoubt/node/endpoint"
+	"github.com/redoubtdb/redoubt/relay/endpoint"
+	"github.com/redoubtdb/redoubt/test/testenv"
 )
 
 // awaitGauges waits until a sidecar's metrics have these values.

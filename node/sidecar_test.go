@@ -13,13 +13,13 @@ import (
 	"testing"
 	"time"
 
+	"github.com/redoubtdb/redoubt/data/command/commandtest"
 	"github.com/redoubtdb/redoubt/internal/crypto/tlsfiles"
-	"github.com/redoubtdb/redoubt/internal/test/testenv"
-	"github.com/redoubtdb/redoubt/node/command/commandtest"
-	"github.com/redoubtdb/redoubt/node/endpoint"
-	"github.com/redoubtdb/redoubt/node/internal/forward/channel"
-	"github.com/redoubtdb/redoubt/node/internal/forward/discovery"
-	"github.com/redoubtdb/redoubt/node/internal/server"
+	"github.com/redoubtdb/redoubt/node/server"
+	"github.com/redoubtdb/redoubt/relay/channel"
+	"github.com/redoubtdb/redoubt/relay/discovery"
+	"github.com/redoubtdb/redoubt/relay/endpoint"
+	"github.com/redoubtdb/redoubt/test/testenv"
 )
 
 // startSidecar runs a sidecar until the test ends. files is nil for plain ports.

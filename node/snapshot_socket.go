@@ -4,9 +4,9 @@ import (
 	"context"
 	"io"
 
-	"github.com/redoubtdb/redoubt/internal/history/snapsocket"
 	"github.com/redoubtdb/redoubt/internal/telemetry/audit"
 	"github.com/redoubtdb/redoubt/snapshot"
+	"github.com/redoubtdb/redoubt/snapshot/snapsocket"
 )
 
 // serveSnapshotSocket returns nil if the node has no such socket. A full or read-only disk must not keep a node from

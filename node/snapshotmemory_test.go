@@ -7,8 +7,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/redoubtdb/redoubt/internal/storage/autosnap"
-	"github.com/redoubtdb/redoubt/node/internal/ops/snapshotter"
+	"github.com/redoubtdb/redoubt/internal/config/autosnap"
+	"github.com/redoubtdb/redoubt/node/ops/snapshotter"
 )
 
 // The data is small now, but a replay outgrows the free memory, as when much was written and then deleted. The

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
-	"github.com/redoubtdb/redoubt/internal/storage/autosnap"
-	"github.com/redoubtdb/redoubt/node/internal/ops/snapshotter"
+	"github.com/redoubtdb/redoubt/internal/config/autosnap"
+	"github.com/redoubtdb/redoubt/node/ops/snapshotter"
 	"github.com/redoubtdb/redoubt/snapshot"
 )
 

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
-	"github.com/redoubtdb/redoubt/node/internal/ops/snapshotter"
+	"github.com/redoubtdb/redoubt/node/ops/snapshotter"
 	"github.com/redoubtdb/redoubt/snapshot"
 )
 

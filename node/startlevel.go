@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
-	"github.com/redoubtdb/redoubt/internal/region/pairing"
-	"github.com/redoubtdb/redoubt/internal/region/pairing/pairstore"
-	"github.com/redoubtdb/redoubt/internal/storage/level"
+	"github.com/redoubtdb/redoubt/region/pairing"
+	"github.com/redoubtdb/redoubt/region/pairing/pairstore"
+	"github.com/redoubtdb/redoubt/wal/level"
 )
 
 // A node writes no level below level.Oldest, and any node that has loaded can be elected or promoted. So it raises a

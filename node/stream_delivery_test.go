@@ -5,7 +5,7 @@ import (
 	"regexp"
 	"testing"
 
-	"github.com/redoubtdb/redoubt/node/command/commandtest"
+	"github.com/redoubtdb/redoubt/data/command/commandtest"
 )
 
 // expectClaim reads a reply to XREADGROUP CLAIM with one entry, whatever its idle time.

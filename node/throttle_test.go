@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/redoubtdb/redoubt/node/internal/flow"
+	"github.com/redoubtdb/redoubt/node/flow"
 )
 
 func TestThrottleHolds(t *testing.T) {

@@ -5,8 +5,8 @@ import (
 	"strconv"
 	"testing"
 
-	"github.com/redoubtdb/redoubt/internal/test/testenv"
-	"github.com/redoubtdb/redoubt/node/command/commandtest"
+	"github.com/redoubtdb/redoubt/data/command/commandtest"
+	"github.com/redoubtdb/redoubt/test/testenv"
 )
 
 // timesIn lists the replies of TIME within a reply, in microseconds.

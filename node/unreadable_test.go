@@ -6,9 +6,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/redoubtdb/redoubt/internal/history/scrub"
-	"github.com/redoubtdb/redoubt/internal/test/badobjects"
 	"github.com/redoubtdb/redoubt/snapshot"
+	"github.com/redoubtdb/redoubt/snapshot/scrub"
+	"github.com/redoubtdb/redoubt/test/badobjects"
 )
 
 func TestUnreadableStorageIsReplacedFromMemory(t *testing.T) {

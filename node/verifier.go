@@ -4,11 +4,11 @@ import (
 	"fmt"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
-	"github.com/redoubtdb/redoubt/internal/base/memlimit"
 	"github.com/redoubtdb/redoubt/internal/config"
-	"github.com/redoubtdb/redoubt/node/internal/engine"
-	"github.com/redoubtdb/redoubt/node/internal/ops/snapshotter"
-	"github.com/redoubtdb/redoubt/node/internal/ops/verifier"
+	"github.com/redoubtdb/redoubt/internal/mem/memlimit"
+	"github.com/redoubtdb/redoubt/node/engine"
+	"github.com/redoubtdb/redoubt/node/ops/snapshotter"
+	"github.com/redoubtdb/redoubt/node/ops/verifier"
 	"github.com/redoubtdb/redoubt/snapshot"
 )
 

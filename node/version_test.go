@@ -4,8 +4,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/redoubtdb/redoubt/data/command/commandtest"
 	"github.com/redoubtdb/redoubt/internal/buildinfo"
-	"github.com/redoubtdb/redoubt/node/command/commandtest"
 )
 
 // Fields of INFO that clients read before they do anything else.

@@ -6,9 +6,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/redoubtdb/redoubt/data/command/commandtest"
 	"github.com/redoubtdb/redoubt/etcdfence"
-	"github.com/redoubtdb/redoubt/internal/test/sim/fabric"
-	"github.com/redoubtdb/redoubt/node/command/commandtest"
+	"github.com/redoubtdb/redoubt/test/sim/fabric"
 )
 
 func TestWaitAOF(t *testing.T) {

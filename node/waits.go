@@ -3,7 +3,7 @@ package node
 import (
 	"time"
 
-	"github.com/redoubtdb/redoubt/node/internal/flow"
+	"github.com/redoubtdb/redoubt/node/flow"
 )
 
 // longestWaits returns the longest recent wait for each budget, by its name, as health and metrics report it.

@@ -5,9 +5,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/redoubtdb/redoubt/internal/telemetry/condition"
-	"github.com/redoubtdb/redoubt/node/internal/engine"
-	"github.com/redoubtdb/redoubt/node/internal/flow"
+	"github.com/redoubtdb/redoubt/control/health/condition"
+	"github.com/redoubtdb/redoubt/node/engine"
+	"github.com/redoubtdb/redoubt/node/flow"
 )
 
 func TestFormerPrimaryReportsNoWaitsOfWrites(t *testing.T) {

@@ -13,7 +13,7 @@ import (
 	"github.com/redoubtdb/redoubt/control/api"
 	"github.com/redoubtdb/redoubt/control/spec"
 	"github.com/redoubtdb/redoubt/control/token"
-	"github.com/redoubtdb/redoubt/internal/test/oidcstub"
+	"github.com/redoubtdb/redoubt/test/oidcstub"
 )
 
 // A job without a stored secret, whose scope is one cluster, looks after that cluster's keys.

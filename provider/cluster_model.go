@@ -15,7 +15,7 @@ import (
 
 	"github.com/redoubtdb/redoubt/control/spec"
 	"github.com/redoubtdb/redoubt/control/wire"
-	"github.com/redoubtdb/redoubt/internal/base/bytesize"
+	"github.com/redoubtdb/redoubt/internal/text/bytesize"
 )
 
 // clusterFacts are what the resource and the data source of clusters have in common.

@@ -10,8 +10,8 @@ import (
 	"github.com/hashicorp/terraform-plugin-testing/plancheck"
 
 	"github.com/redoubtdb/redoubt/control/wire"
-	"github.com/redoubtdb/redoubt/internal/test/stores"
-	"github.com/redoubtdb/redoubt/internal/test/testenv"
+	"github.com/redoubtdb/redoubt/test/stores"
+	"github.com/redoubtdb/redoubt/test/testenv"
 )
 
 func TestEtcdClusterLifecycle(t *testing.T) {

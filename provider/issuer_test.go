@@ -10,7 +10,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-testing/statecheck"
 
 	"github.com/redoubtdb/redoubt/control/wire"
-	"github.com/redoubtdb/redoubt/internal/test/oidcstub"
+	"github.com/redoubtdb/redoubt/test/oidcstub"
 )
 
 func TestIssuersAndTheirUsers(t *testing.T) {

@@ -12,8 +12,8 @@ import (
 	"github.com/hashicorp/terraform-plugin-go/tftypes"
 	"github.com/redis/go-redis/v9"
 
-	launch "github.com/redoubtdb/redoubt/internal/test/cluster"
-	"github.com/redoubtdb/redoubt/internal/test/testenv"
+	launch "github.com/redoubtdb/redoubt/test/cluster"
+	"github.com/redoubtdb/redoubt/test/testenv"
 )
 
 // startDev runs `redoubt dev`, a whole control plane with agents, and returns a provider configuration for it.

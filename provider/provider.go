@@ -15,7 +15,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"github.com/redoubtdb/redoubt/control/client"
-	"github.com/redoubtdb/redoubt/internal/base/textfile"
+	"github.com/redoubtdb/redoubt/internal/text/textfile"
 )
 
 // Address is where Terraform looks for the provider: required_providers has it as

@@ -16,8 +16,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/redoubtdb/redoubt/internal/storage/cloudauth"
-	"github.com/redoubtdb/redoubt/internal/storage/storeurl"
+	"github.com/redoubtdb/redoubt/s3segments/cloudauth"
+	"github.com/redoubtdb/redoubt/s3segments/storeurl"
 )
 
 const (

@@ -17,7 +17,7 @@ import (
 	"github.com/aws/smithy-go"
 	smithyhttp "github.com/aws/smithy-go/transport/http"
 
-	"github.com/redoubtdb/redoubt/internal/storage/cloudauth"
+	"github.com/redoubtdb/redoubt/s3segments/cloudauth"
 )
 
 // CredentialsError says why there are no credentials to sign a request with, which was

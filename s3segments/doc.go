@@ -1,6 +1,9 @@
 // Package s3segments stores the sealed part of a shard's log in S3. It provides an object store client with
 // retries, the segment format, sealing, reading, and the decisions of garbage collection.
 //
+// The folder also has the layout of the bucket, its credentials, and the checks of a store. None of it interprets
+// a logged effect. README.md describes how sealing and the services work.
+//
 // # Services
 //
 // A Store also works on Google Cloud Storage and Azure Blob Storage, and "S3" in this package stands for all three.
@@ -20,8 +23,8 @@
 //	shards/<nnnn>/segments/late-<segment>.note          marks a segment sealed out of order, see ListRecent
 //	shards/<nnnn>/spills/<seq>-<epoch>.entry            one entry too large for etcd
 //	shards/<nnnn>/owners/<generation>.json              the owner of the shard's objects
-//	shards/<nnnn>/keys/                                 see package internal/crypto/keyring
-//	shards/<nnnn>/rescue/                               see package internal/history/rescue
+//	shards/<nnnn>/keys/                                 see package snapshot/keyring
+//	shards/<nnnn>/rescue/                               see package snapshot/rescue
 //
 // The shard number nnnn has 4 decimal digits, and first, last, seq and generation have 20. The epoch is that
 // of the primary that wrote the object. A segment is written once, with If-None-Match: *, and never changed.
@@ -93,7 +96,7 @@
 //	20     4    number of entries
 //
 // Filter, from format 3 on: all that is between index and trailer, see package
-// internal/dataset/keyfilter, with its CRC in the last 4 bytes.
+// snapshot/keyfilter, with its CRC in the last 4 bytes.
 //
 // Trailer, the object's last 32 bytes:
 //
@@ -129,7 +132,7 @@
 // etcd fences the primaries of one cluster, and knows nothing of a cluster with the same name in another
 // etcd. So a shard's prefix has owner records: JSON objects with consecutive generations, each written once
 // with If-None-Match: *. The highest generation owns the prefix, and its ID is also in the owner's etcd
-// (internal/history/ownership). A cluster that is rebuilt in a new etcd takes over by writing the next
+// (snapshot/ownership). A cluster that is rebuilt in a new etcd takes over by writing the next
 // generation. If the old cluster is still running, it must lose no entries:
 //
 //	old owner                        new owner

@@ -17,10 +17,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/redoubtdb/redoubt/internal/storage/storeurl"
-	"github.com/redoubtdb/redoubt/internal/test/buckets"
 	"github.com/redoubtdb/redoubt/s3segments"
 	"github.com/redoubtdb/redoubt/s3segments/storetest"
+	"github.com/redoubtdb/redoubt/s3segments/storeurl"
+	"github.com/redoubtdb/redoubt/test/buckets"
 )
 
 // large is just too large for one request.

@@ -5,8 +5,8 @@ import (
 	"errors"
 	"testing"
 
-	"github.com/redoubtdb/redoubt/internal/storage/level"
 	"github.com/redoubtdb/redoubt/wal"
+	"github.com/redoubtdb/redoubt/wal/level"
 )
 
 func TestSegmentsKeepTheirFilter(t *testing.T) {

@@ -13,8 +13,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/redoubtdb/redoubt/internal/storage/cloudauth"
-	"github.com/redoubtdb/redoubt/internal/storage/storeurl"
+	"github.com/redoubtdb/redoubt/s3segments/cloudauth"
+	"github.com/redoubtdb/redoubt/s3segments/storeurl"
 )
 
 // googleBackend uses the JSON API of Google Cloud Storage, whose S3 interface ignores If-None-Match on uploads.

@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/redoubtdb/redoubt/internal/base/backoff"
-	"github.com/redoubtdb/redoubt/internal/test/bubble"
+	"github.com/redoubtdb/redoubt/internal/net/backoff"
+	"github.com/redoubtdb/redoubt/test/bubble"
 )
 
 func TestHedger(t *testing.T) {

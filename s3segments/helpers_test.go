@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/aws/aws-sdk-go-v2/service/s3"
-	"github.com/redoubtdb/redoubt/internal/dev/objectserver"
+	"github.com/redoubtdb/redoubt/dev/objectserver"
 	"github.com/redoubtdb/redoubt/wal"
 )
 

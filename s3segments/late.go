@@ -6,7 +6,7 @@ import (
 	"path"
 	"strings"
 
-	"github.com/redoubtdb/redoubt/internal/storage/bucketkeys"
+	"github.com/redoubtdb/redoubt/s3segments/bucketkeys"
 )
 
 // A log grows at its end, so who has compared the old segments once need not list them again. The

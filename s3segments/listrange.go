@@ -7,7 +7,7 @@ import (
 	"math"
 	"slices"
 
-	"github.com/redoubtdb/redoubt/internal/storage/bucketkeys"
+	"github.com/redoubtdb/redoubt/s3segments/bucketkeys"
 )
 
 const (

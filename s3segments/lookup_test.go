@@ -6,8 +6,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/redoubtdb/redoubt/internal/base/lookup"
-	"github.com/redoubtdb/redoubt/internal/test/nameserver"
+	"github.com/redoubtdb/redoubt/internal/net/lookup"
+	"github.com/redoubtdb/redoubt/test/nameserver"
 )
 
 func TestLookupMayOutlastTheDialTimeout(t *testing.T) {

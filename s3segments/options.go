@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/redoubtdb/redoubt/internal/storage/cloudauth"
-	"github.com/redoubtdb/redoubt/internal/storage/storeurl"
+	"github.com/redoubtdb/redoubt/s3segments/cloudauth"
+	"github.com/redoubtdb/redoubt/s3segments/storeurl"
 )
 
 // CheckOptions refuses the options that the URL's service does not have, so that none is silently ignored. Error: ErrConfig.

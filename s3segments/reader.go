@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"github.com/golang/snappy"
-	"github.com/redoubtdb/redoubt/internal/base/large"
-	"github.com/redoubtdb/redoubt/internal/storage/level"
+	"github.com/redoubtdb/redoubt/internal/mem/large"
 	"github.com/redoubtdb/redoubt/wal"
+	"github.com/redoubtdb/redoubt/wal/level"
 )
 
 // Reader reads a segment that is in memory.

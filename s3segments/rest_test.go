@@ -17,7 +17,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/redoubtdb/redoubt/internal/test/bubble"
+	"github.com/redoubtdb/redoubt/test/bubble"
 )
 
 // These tests have the responses of the real services that the emulators do not give.

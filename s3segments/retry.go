@@ -14,7 +14,7 @@ import (
 
 	"github.com/aws/smithy-go"
 	smithyhttp "github.com/aws/smithy-go/transport/http"
-	"github.com/redoubtdb/redoubt/internal/base/backoff"
+	"github.com/redoubtdb/redoubt/internal/net/backoff"
 )
 
 // retryDelay is how long to wait between attempts. The zero value has defaults.

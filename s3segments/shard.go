@@ -8,8 +8,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/redoubtdb/redoubt/internal/base/large"
-	"github.com/redoubtdb/redoubt/internal/storage/bucketkeys"
+	"github.com/redoubtdb/redoubt/internal/mem/large"
+	"github.com/redoubtdb/redoubt/s3segments/bucketkeys"
 	"github.com/redoubtdb/redoubt/wal"
 )
 

@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/redoubtdb/redoubt/internal/storage/bucketkeys"
+	"github.com/redoubtdb/redoubt/s3segments/bucketkeys"
 )
 
 // Shards lists the shards that have objects, in ascending order. It takes one request per shard, however long the logs are.

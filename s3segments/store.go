@@ -11,8 +11,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/redoubtdb/redoubt/internal/base/lookup"
-	"github.com/redoubtdb/redoubt/internal/storage/storeurl"
+	"github.com/redoubtdb/redoubt/internal/net/lookup"
+	"github.com/redoubtdb/redoubt/s3segments/storeurl"
 )
 
 const (

@@ -3,7 +3,7 @@ package s3segments_test
 import (
 	"testing"
 
-	"github.com/redoubtdb/redoubt/internal/dev/objectserver"
+	"github.com/redoubtdb/redoubt/dev/objectserver"
 	"github.com/redoubtdb/redoubt/s3segments"
 	"github.com/redoubtdb/redoubt/s3segments/storetest"
 )

@@ -12,8 +12,8 @@ import (
 
 	"github.com/aws/smithy-go"
 
-	"github.com/redoubtdb/redoubt/internal/base/backoff"
-	"github.com/redoubtdb/redoubt/internal/storage/bucketkeys"
+	"github.com/redoubtdb/redoubt/internal/net/backoff"
+	"github.com/redoubtdb/redoubt/s3segments/bucketkeys"
 )
 
 // A store that verifies its own checksums never delivers wrong bytes. MinIO answers 503 or cuts the body short, exactly as

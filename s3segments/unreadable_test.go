@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/redoubtdb/redoubt/internal/test/badobjects"
+	"github.com/redoubtdb/redoubt/test/badobjects"
 	"github.com/redoubtdb/redoubt/wal"
 )
 

@@ -7,10 +7,10 @@ import (
 
 	"github.com/golang/snappy"
 
-	"github.com/redoubtdb/redoubt/internal/base/bufpool"
-	"github.com/redoubtdb/redoubt/internal/base/large"
-	"github.com/redoubtdb/redoubt/internal/storage/level"
+	"github.com/redoubtdb/redoubt/internal/mem/bufpool"
+	"github.com/redoubtdb/redoubt/internal/mem/large"
 	"github.com/redoubtdb/redoubt/wal"
+	"github.com/redoubtdb/redoubt/wal/level"
 )
 
 // Writer makes a segment, in memory.

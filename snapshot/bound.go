@@ -1,6 +1,6 @@
 package snapshot
 
-import "github.com/redoubtdb/redoubt/snapshot/internal/merge"
+import "github.com/redoubtdb/redoubt/snapshot/merge"
 
 const (
 	// piecesPerMerge is how many pieces of large values make up Options.MergeMemory.

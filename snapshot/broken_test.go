@@ -5,7 +5,7 @@ package snapshot
 import (
 	"testing"
 
-	"github.com/redoubtdb/redoubt/internal/base/broken"
+	"github.com/redoubtdb/redoubt/internal/broken"
 	"github.com/redoubtdb/redoubt/wal"
 )
 

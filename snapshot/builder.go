@@ -9,12 +9,12 @@ import (
 	"os"
 	"syscall"
 
-	"github.com/redoubtdb/redoubt/internal/base/broken"
-	"github.com/redoubtdb/redoubt/internal/history/spool"
+	"github.com/redoubtdb/redoubt/data/keyspace"
+	"github.com/redoubtdb/redoubt/data/rdb"
+	"github.com/redoubtdb/redoubt/internal/broken"
 	"github.com/redoubtdb/redoubt/internal/slot"
-	"github.com/redoubtdb/redoubt/node/keyspace"
-	"github.com/redoubtdb/redoubt/snapshot/internal/merge"
-	"github.com/redoubtdb/redoubt/snapshot/rdb"
+	"github.com/redoubtdb/redoubt/snapshot/merge"
+	"github.com/redoubtdb/redoubt/snapshot/spool"
 	"github.com/redoubtdb/redoubt/wal"
 )
 

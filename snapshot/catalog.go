@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/redoubtdb/redoubt/internal/bucket/damage"
 	"github.com/redoubtdb/redoubt/s3segments"
+	"github.com/redoubtdb/redoubt/s3segments/damage"
 )
 
 // Catalog repeats Repo.List, and reads no manifest as long as none has changed. It is used by one goroutine.

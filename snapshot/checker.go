@@ -9,8 +9,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/redoubtdb/redoubt/internal/bucket/damage"
 	"github.com/redoubtdb/redoubt/s3segments"
+	"github.com/redoubtdb/redoubt/s3segments/damage"
 	"github.com/redoubtdb/redoubt/wal"
 )
 

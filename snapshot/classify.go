@@ -5,10 +5,10 @@ import (
 	"io"
 	"slices"
 
+	"github.com/redoubtdb/redoubt/data/rdb"
 	"github.com/redoubtdb/redoubt/internal/crypto/cryptfile"
 	"github.com/redoubtdb/redoubt/s3segments"
-	"github.com/redoubtdb/redoubt/snapshot/internal/merge"
-	"github.com/redoubtdb/redoubt/snapshot/rdb"
+	"github.com/redoubtdb/redoubt/snapshot/merge"
 	"github.com/redoubtdb/redoubt/wal"
 )
 

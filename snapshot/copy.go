@@ -12,7 +12,7 @@ import (
 	"path/filepath"
 	"slices"
 
-	"github.com/redoubtdb/redoubt/internal/base/diskspace"
+	"github.com/redoubtdb/redoubt/internal/sys/diskspace"
 	"github.com/redoubtdb/redoubt/s3segments"
 )
 

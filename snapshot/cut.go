@@ -8,9 +8,9 @@ import (
 	"slices"
 	"time"
 
+	"github.com/redoubtdb/redoubt/data/keyspace"
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/slot"
-	"github.com/redoubtdb/redoubt/node/keyspace"
 )
 
 // Cluster is the logs of all shards of a cluster.

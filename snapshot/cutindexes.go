@@ -3,9 +3,9 @@ package snapshot
 import (
 	"slices"
 
+	"github.com/redoubtdb/redoubt/data/command"
+	"github.com/redoubtdb/redoubt/data/keyspace"
 	"github.com/redoubtdb/redoubt/internal/slot"
-	"github.com/redoubtdb/redoubt/node/command"
-	"github.com/redoubtdb/redoubt/node/keyspace"
 )
 
 // Index definitions belong to the owner of command.IndexSlot. Other shards have copies that may be stale, and

@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
-	"github.com/redoubtdb/redoubt/internal/base/moment"
 	"github.com/redoubtdb/redoubt/internal/slot"
 	"github.com/redoubtdb/redoubt/internal/slot/migration"
+	"github.com/redoubtdb/redoubt/internal/text/moment"
 )
 
 // CutPoint is the place in a shard's log after entry Seq and the first Units units of the next one. Its JSON form is stored.

@@ -7,12 +7,12 @@ import (
 	"io"
 	"math"
 
-	"github.com/redoubtdb/redoubt/internal/history/logread"
+	"github.com/redoubtdb/redoubt/data/command"
+	"github.com/redoubtdb/redoubt/data/keyspace"
+	"github.com/redoubtdb/redoubt/data/rdb"
 	"github.com/redoubtdb/redoubt/internal/slot"
 	"github.com/redoubtdb/redoubt/internal/slot/migration"
-	"github.com/redoubtdb/redoubt/node/command"
-	"github.com/redoubtdb/redoubt/node/keyspace"
-	"github.com/redoubtdb/redoubt/snapshot/rdb"
+	"github.com/redoubtdb/redoubt/snapshot/logread"
 	"github.com/redoubtdb/redoubt/wal"
 )
 

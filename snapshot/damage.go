@@ -9,9 +9,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/redoubtdb/redoubt/internal/bucket/damage"
-	"github.com/redoubtdb/redoubt/internal/storage/bucketkeys"
 	"github.com/redoubtdb/redoubt/s3segments"
+	"github.com/redoubtdb/redoubt/s3segments/bucketkeys"
+	"github.com/redoubtdb/redoubt/s3segments/damage"
 )
 
 // markDamaged sets Summary.Damage from the records in a listing.

@@ -1,6 +1,8 @@
 // Package snapshot creates, verifies, loads and cleans up a cluster's snapshots, and rebuilds shards from
 // object storage. Snapshots are created outside the processes that serve clients.
 //
+// The folder has everything that reads or checks the stored history without a node. README.md describes its parts.
+//
 // # Objects
 //
 // A snapshot has an RDB file with each shard's data after one entry of its log, and a manifest that describes
@@ -8,7 +10,7 @@
 //
 //	snapshots/<name>/<nnnn>.rdb      shard nnnn's data
 //	snapshots/<name>/manifest.json   published last; without it there is no snapshot
-//	snapshots/_damage/               what a scrub has found, see package internal/bucket/damage
+//	snapshots/_damage/               what a scrub has found, see package s3segments/damage
 //	gc/<time>.json                   what a clean-up planned to delete, and why
 //	removed/<nnnn>.json              the Tombstone of a removed shard whose log was deleted
 //	aside/<name>/                    objects that a recovery set aside, and recovery-<nnnn>.json
@@ -44,7 +46,7 @@
 //	  keys, keys_per_database, keys_with_expiry
 //	  digest           keyspace.Digest of the data
 //	  log_from         the first segment that a starting node lists, see Shard.LogFrom
-//	  encrypted        only for an encrypted file (package internal/crypto/keyring): rdb describes the
+//	  encrypted        only for an encrypted file (package snapshot/keyring): rdb describes the
 //	                   stored object, digest is empty, and this has size, sha256 and digest
 //	                   of the content, under the shard's data key
 //	cut[]              in place of shards, in a snapshot of a whole sharded cluster
@@ -84,7 +86,7 @@
 //
 // Create merges the newest valid snapshot, if there is one, with the log up to a committed entry: first the
 // segments, then the head. It checks that each entry continues the previous one, and reads entries that are
-// trimmed meanwhile from segments. Package snapshot/internal/merge keeps the memory bounded, also for cuts and
+// trimmed meanwhile from segments. Package snapshot/merge keeps the memory bounded, also for cuts and
 // for imports from another cluster. Create writes the file to disk, decodes it again, and compares the SHA-256,
 // position, counts and digest. It then uploads the file, downloads it, compares the SHA-256 again, and
 // publishes the manifest. So a manifest proves that each of its values has been restored once.

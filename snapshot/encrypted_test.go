@@ -9,10 +9,10 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/redoubtdb/redoubt/internal/crypto/keyring"
 	"github.com/redoubtdb/redoubt/internal/crypto/masterkey"
-	"github.com/redoubtdb/redoubt/internal/test/keytest"
 	"github.com/redoubtdb/redoubt/s3segments"
+	"github.com/redoubtdb/redoubt/snapshot/keyring"
+	"github.com/redoubtdb/redoubt/test/keytest"
 )
 
 func TestTemporaryFilesAreEncrypted(t *testing.T) {

@@ -4,9 +4,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/redoubtdb/redoubt/internal/storage/level"
-	"github.com/redoubtdb/redoubt/node/keyspace"
-	"github.com/redoubtdb/redoubt/snapshot/internal/merge"
+	"github.com/redoubtdb/redoubt/data/keyspace"
+	"github.com/redoubtdb/redoubt/snapshot/merge"
+	"github.com/redoubtdb/redoubt/wal/level"
 )
 
 // Versions without function libraries read snapshots without any, and refuse those that have some.

@@ -7,9 +7,9 @@ import (
 	"io"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
-	"github.com/redoubtdb/redoubt/internal/storage/level"
 	"github.com/redoubtdb/redoubt/s3segments"
 	"github.com/redoubtdb/redoubt/wal"
+	"github.com/redoubtdb/redoubt/wal/level"
 )
 
 // ErrEtcdLacks: the snapshot was made, and etcd does not have what it holds, because it was

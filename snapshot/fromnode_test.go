@@ -7,9 +7,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/redoubtdb/redoubt/internal/storage/level"
 	"github.com/redoubtdb/redoubt/s3segments"
 	"github.com/redoubtdb/redoubt/wal"
+	"github.com/redoubtdb/redoubt/wal/level"
 )
 
 // memory is what a node that has applied everything gives away.

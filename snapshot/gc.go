@@ -6,9 +6,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/redoubtdb/redoubt/internal/history/rescue"
-	"github.com/redoubtdb/redoubt/internal/storage/bucketkeys"
 	"github.com/redoubtdb/redoubt/s3segments"
+	"github.com/redoubtdb/redoubt/s3segments/bucketkeys"
+	"github.com/redoubtdb/redoubt/snapshot/rescue"
 )
 
 // PlanFormat is the version of a plan's layout.

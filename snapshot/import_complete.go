@@ -14,11 +14,11 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/redoubtdb/redoubt/internal/base/advice"
+	"github.com/redoubtdb/redoubt/data/aof"
 	"github.com/redoubtdb/redoubt/internal/slot"
-	"github.com/redoubtdb/redoubt/internal/storage/bucketkeys"
+	"github.com/redoubtdb/redoubt/internal/text/advice"
 	"github.com/redoubtdb/redoubt/s3segments"
-	"github.com/redoubtdb/redoubt/snapshot/aof"
+	"github.com/redoubtdb/redoubt/s3segments/bucketkeys"
 )
 
 // A cluster has one file for each shard, and an import of only some of them would look like a success. Two checks

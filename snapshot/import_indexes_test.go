@@ -7,10 +7,10 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/redoubtdb/redoubt/internal/storage/level"
-	"github.com/redoubtdb/redoubt/internal/test/searchdata"
-	"github.com/redoubtdb/redoubt/node/keyspace"
-	"github.com/redoubtdb/redoubt/snapshot/rdb"
+	"github.com/redoubtdb/redoubt/data/keyspace"
+	"github.com/redoubtdb/redoubt/data/rdb"
+	"github.com/redoubtdb/redoubt/test/searchdata"
+	"github.com/redoubtdb/redoubt/wal/level"
 )
 
 func TestImportBringsIndexDefinitions(t *testing.T) {

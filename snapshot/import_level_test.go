@@ -5,9 +5,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/redoubtdb/redoubt/internal/storage/level"
-	"github.com/redoubtdb/redoubt/internal/test/testenv"
-	"github.com/redoubtdb/redoubt/node/command/commandtest"
+	"github.com/redoubtdb/redoubt/data/command/commandtest"
+	"github.com/redoubtdb/redoubt/test/testenv"
+	"github.com/redoubtdb/redoubt/wal/level"
 )
 
 // Older versions would drop idempotent producers without a word, so they must refuse such a snapshot.

@@ -6,13 +6,13 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/redoubtdb/redoubt/internal/history/spool"
+	"github.com/redoubtdb/redoubt/data/keyspace"
+	"github.com/redoubtdb/redoubt/data/rdb"
+	"github.com/redoubtdb/redoubt/data/scriptset"
 	"github.com/redoubtdb/redoubt/internal/slot"
 	"github.com/redoubtdb/redoubt/internal/slot/migration"
-	"github.com/redoubtdb/redoubt/internal/storage/scriptset"
-	"github.com/redoubtdb/redoubt/node/keyspace"
-	"github.com/redoubtdb/redoubt/snapshot/internal/merge"
-	"github.com/redoubtdb/redoubt/snapshot/rdb"
+	"github.com/redoubtdb/redoubt/snapshot/merge"
+	"github.com/redoubtdb/redoubt/snapshot/spool"
 )
 
 const (

@@ -10,9 +10,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/redoubtdb/redoubt/data/keyspace"
+	"github.com/redoubtdb/redoubt/data/rdb"
 	"github.com/redoubtdb/redoubt/internal/slot"
-	"github.com/redoubtdb/redoubt/node/keyspace"
-	"github.com/redoubtdb/redoubt/snapshot/rdb"
 )
 
 // fileOf writes an RDB file without a checksum, with some records and then some more bytes.

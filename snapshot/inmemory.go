@@ -8,8 +8,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/redoubtdb/redoubt/internal/base/backoff"
-	"github.com/redoubtdb/redoubt/internal/base/memlimit"
+	"github.com/redoubtdb/redoubt/internal/mem/memlimit"
+	"github.com/redoubtdb/redoubt/internal/net/backoff"
 )
 
 // memoryCheckEvery is how often replayGuarded measures the free memory.

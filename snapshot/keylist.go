@@ -7,11 +7,11 @@ import (
 	"fmt"
 	"io"
 
-	"github.com/redoubtdb/redoubt/internal/history/logread"
-	"github.com/redoubtdb/redoubt/internal/history/logslice"
-	"github.com/redoubtdb/redoubt/internal/history/spool"
-	"github.com/redoubtdb/redoubt/node/keyspace"
-	"github.com/redoubtdb/redoubt/snapshot/internal/merge"
+	"github.com/redoubtdb/redoubt/data/keyspace"
+	"github.com/redoubtdb/redoubt/snapshot/logread"
+	"github.com/redoubtdb/redoubt/snapshot/logslice"
+	"github.com/redoubtdb/redoubt/snapshot/merge"
+	"github.com/redoubtdb/redoubt/snapshot/spool"
 	"github.com/redoubtdb/redoubt/wal"
 )
 

@@ -8,9 +8,9 @@ import (
 	"slices"
 	"time"
 
+	"github.com/redoubtdb/redoubt/data/keyspace"
 	"github.com/redoubtdb/redoubt/etcdfence"
-	"github.com/redoubtdb/redoubt/internal/base/broken"
-	"github.com/redoubtdb/redoubt/node/keyspace"
+	"github.com/redoubtdb/redoubt/internal/broken"
 	"github.com/redoubtdb/redoubt/s3segments"
 	"github.com/redoubtdb/redoubt/wal"
 )
@@ -31,7 +31,7 @@ type LoadOptions struct {
 type Loaded struct {
 	Keyspace *keyspace.Keyspace
 	Position wal.Position // of the data in the log
-	// Level is that of what it was made from, see package internal/storage/level.
+	// Level is that of what it was made from, see package wal/level.
 	Level int
 	// Snapshot is what was begun with, nil for the start of the log.
 	Snapshot *Manifest

@@ -11,9 +11,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/redoubtdb/redoubt/internal/storage/bucketkeys"
-	"github.com/redoubtdb/redoubt/internal/storage/level"
+	"github.com/redoubtdb/redoubt/s3segments/bucketkeys"
 	"github.com/redoubtdb/redoubt/wal"
+	"github.com/redoubtdb/redoubt/wal/level"
 )
 
 const (
@@ -25,7 +25,7 @@ const (
 	//	1  strings and hashes
 	//	2  lists, sets, sorted sets, streams
 	//
-	// From there on each level of the log has its own, see package internal/storage/level.
+	// From there on each level of the log has its own, see package wal/level.
 	Engine = level.NewestEngine
 
 	// maxManifest bounds a manifest in bytes: 10,000 shards take about 6 MB.

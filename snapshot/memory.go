@@ -5,9 +5,9 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/redoubtdb/redoubt/node/keyspace"
-	"github.com/redoubtdb/redoubt/snapshot/internal/merge"
-	"github.com/redoubtdb/redoubt/snapshot/rdb"
+	"github.com/redoubtdb/redoubt/data/keyspace"
+	"github.com/redoubtdb/redoubt/data/rdb"
+	"github.com/redoubtdb/redoubt/snapshot/merge"
 	"github.com/redoubtdb/redoubt/wal"
 )
 
@@ -25,7 +25,7 @@ func (s *Shard) saveOptions(created time.Time) rdb.SaveOptions {
 // WriteMemory writes data that a node has in memory as the file of a snapshot, and
 // describes it as a manifest does; the file itself is for CreateFromNode to describe.
 // The data stands at a position, whose entry was written at a time, and was made from a
-// log of a level, see package internal/storage/level.
+// log of a level, see package wal/level.
 //
 // goOn is asked all the while, between a few hundred KiB of work, and ends it when it
 // answers false: then the description is of no use. In between others may read the data,

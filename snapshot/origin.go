@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/redoubtdb/redoubt/internal/base/moment"
-	"github.com/redoubtdb/redoubt/snapshot/aof"
+	"github.com/redoubtdb/redoubt/data/aof"
+	"github.com/redoubtdb/redoubt/internal/text/moment"
 )
 
 // Origin is another cluster, whose shard a new one of the same number begins with. It is only read.

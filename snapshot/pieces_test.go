@@ -6,12 +6,12 @@ import (
 	"testing"
 	"time"
 
+	"github.com/redoubtdb/redoubt/data/keyspace"
 	"github.com/redoubtdb/redoubt/etcdfence"
-	"github.com/redoubtdb/redoubt/internal/storage/level"
-	"github.com/redoubtdb/redoubt/internal/test/stores"
-	"github.com/redoubtdb/redoubt/node/keyspace"
 	"github.com/redoubtdb/redoubt/s3segments"
+	"github.com/redoubtdb/redoubt/test/stores"
 	"github.com/redoubtdb/redoubt/wal"
+	"github.com/redoubtdb/redoubt/wal/level"
 )
 
 // inOutage is object storage that the primary takes to be down.

@@ -4,7 +4,7 @@ import (
 	"context"
 	"os"
 
-	"github.com/redoubtdb/redoubt/internal/base/progress"
+	"github.com/redoubtdb/redoubt/internal/text/progress"
 )
 
 // What a byte costs in each phase, roughly in nanoseconds. Only the ratios matter. They were measured with small

@@ -7,9 +7,9 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/redoubtdb/redoubt/node/keyspace"
+	"github.com/redoubtdb/redoubt/data/keyspace"
+	"github.com/redoubtdb/redoubt/data/rdb"
 	"github.com/redoubtdb/redoubt/s3segments"
-	"github.com/redoubtdb/redoubt/snapshot/rdb"
 )
 
 func TestNoSnapshotUndoesARepair(t *testing.T) {

@@ -6,15 +6,15 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/redoubtdb/redoubt/data/command"
+	"github.com/redoubtdb/redoubt/data/keyspace"
 	"github.com/redoubtdb/redoubt/etcdfence"
-	"github.com/redoubtdb/redoubt/internal/crypto/keyring"
-	"github.com/redoubtdb/redoubt/internal/history/logread"
-	"github.com/redoubtdb/redoubt/internal/storage/level"
-	"github.com/redoubtdb/redoubt/node/command"
-	"github.com/redoubtdb/redoubt/node/keyspace"
 	"github.com/redoubtdb/redoubt/s3segments"
-	"github.com/redoubtdb/redoubt/snapshot/internal/merge"
+	"github.com/redoubtdb/redoubt/snapshot/keyring"
+	"github.com/redoubtdb/redoubt/snapshot/logread"
+	"github.com/redoubtdb/redoubt/snapshot/merge"
 	"github.com/redoubtdb/redoubt/wal"
+	"github.com/redoubtdb/redoubt/wal/level"
 )
 
 // replay is a shard's data at a place in its log, on the way to a later one.

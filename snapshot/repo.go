@@ -13,14 +13,14 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/redoubtdb/redoubt/data/command"
+	"github.com/redoubtdb/redoubt/data/keyspace"
+	"github.com/redoubtdb/redoubt/data/rdb"
 	"github.com/redoubtdb/redoubt/etcdfence"
-	"github.com/redoubtdb/redoubt/internal/base/memlimit"
-	"github.com/redoubtdb/redoubt/internal/bucket/damage"
-	"github.com/redoubtdb/redoubt/internal/crypto/keyring"
-	"github.com/redoubtdb/redoubt/node/command"
-	"github.com/redoubtdb/redoubt/node/keyspace"
+	"github.com/redoubtdb/redoubt/internal/mem/memlimit"
 	"github.com/redoubtdb/redoubt/s3segments"
-	"github.com/redoubtdb/redoubt/snapshot/rdb"
+	"github.com/redoubtdb/redoubt/s3segments/damage"
+	"github.com/redoubtdb/redoubt/snapshot/keyring"
 	"github.com/redoubtdb/redoubt/wal"
 )
 

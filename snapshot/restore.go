@@ -13,9 +13,9 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/redoubtdb/redoubt/node/keyspace"
-	"github.com/redoubtdb/redoubt/snapshot/internal/merge"
-	"github.com/redoubtdb/redoubt/snapshot/rdb"
+	"github.com/redoubtdb/redoubt/data/keyspace"
+	"github.com/redoubtdb/redoubt/data/rdb"
+	"github.com/redoubtdb/redoubt/snapshot/merge"
 )
 
 // Aux fields of our files, see the package comment.

@@ -12,9 +12,9 @@ import (
 	"os"
 	"path/filepath"
 
-	"github.com/redoubtdb/redoubt/internal/base/diskspace"
 	"github.com/redoubtdb/redoubt/internal/crypto/cryptfile"
-	"github.com/redoubtdb/redoubt/internal/crypto/keyring"
+	"github.com/redoubtdb/redoubt/internal/sys/diskspace"
+	"github.com/redoubtdb/redoubt/snapshot/keyring"
 )
 
 // scratch is a shard's RDB file on the local disk, until it is uploaded. It is always encrypted there: as it will be in

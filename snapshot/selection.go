@@ -5,9 +5,9 @@ import (
 	"context"
 	"encoding/binary"
 
-	"github.com/redoubtdb/redoubt/internal/history/spool"
-	"github.com/redoubtdb/redoubt/node/keyspace"
-	"github.com/redoubtdb/redoubt/snapshot/rdb"
+	"github.com/redoubtdb/redoubt/data/keyspace"
+	"github.com/redoubtdb/redoubt/data/rdb"
+	"github.com/redoubtdb/redoubt/snapshot/spool"
 	"github.com/redoubtdb/redoubt/wal"
 )
 

@@ -6,10 +6,10 @@ import (
 	"regexp"
 	"strings"
 
+	"github.com/redoubtdb/redoubt/data/aof"
+	"github.com/redoubtdb/redoubt/data/keyspace"
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/slot"
-	"github.com/redoubtdb/redoubt/node/keyspace"
-	"github.com/redoubtdb/redoubt/snapshot/aof"
 )
 
 // describeSlots sets the slots that the data says it owns, or else those that the caller has named.

@@ -15,9 +15,9 @@ import (
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/slot"
 	"github.com/redoubtdb/redoubt/internal/slot/migration"
-	"github.com/redoubtdb/redoubt/internal/storage/level"
-	"github.com/redoubtdb/redoubt/internal/test/testenv"
 	"github.com/redoubtdb/redoubt/s3segments"
+	"github.com/redoubtdb/redoubt/test/testenv"
+	"github.com/redoubtdb/redoubt/wal/level"
 )
 
 // moving is the state of shard 0, which owns the lower half of the slots, with one move in a phase.

@@ -10,10 +10,10 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
-	"github.com/redoubtdb/redoubt/internal/base/moment"
-	"github.com/redoubtdb/redoubt/internal/bucket/rolling"
-	"github.com/redoubtdb/redoubt/internal/storage/bucketkeys"
+	"github.com/redoubtdb/redoubt/internal/text/moment"
 	"github.com/redoubtdb/redoubt/s3segments"
+	"github.com/redoubtdb/redoubt/s3segments/bucketkeys"
+	"github.com/redoubtdb/redoubt/s3segments/rolling"
 )
 
 // MirrorHeartbeatKey is the first of the objects in which a mirror reports how far it has copied.

@@ -3,7 +3,7 @@ package snapshot
 import (
 	"context"
 
-	"github.com/redoubtdb/redoubt/node/keyspace"
+	"github.com/redoubtdb/redoubt/data/keyspace"
 	"github.com/redoubtdb/redoubt/wal"
 )
 

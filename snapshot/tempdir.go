@@ -7,7 +7,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"github.com/redoubtdb/redoubt/internal/base/flock"
+	"github.com/redoubtdb/redoubt/internal/sys/flock"
 )
 
 const (

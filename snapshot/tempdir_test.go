@@ -7,7 +7,7 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/redoubtdb/redoubt/internal/base/flock"
+	"github.com/redoubtdb/redoubt/internal/sys/flock"
 )
 
 // Between the creation of a directory's lock file and its lock, another run may take it for that of a dead process.

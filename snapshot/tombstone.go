@@ -7,8 +7,8 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/redoubtdb/redoubt/internal/storage/bucketkeys"
 	"github.com/redoubtdb/redoubt/s3segments"
+	"github.com/redoubtdb/redoubt/s3segments/bucketkeys"
 )
 
 // Tombstone stands for the log of a shard that resharding has removed. A clean-up stores it before it deletes that

@@ -7,9 +7,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/redoubtdb/redoubt/internal/test/badobjects"
-	"github.com/redoubtdb/redoubt/internal/test/bubble"
 	"github.com/redoubtdb/redoubt/s3segments"
+	"github.com/redoubtdb/redoubt/test/badobjects"
+	"github.com/redoubtdb/redoubt/test/bubble"
 )
 
 // faultyWorld is a world under virtual time whose objects can become unreadable.

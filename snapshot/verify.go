@@ -8,7 +8,7 @@ import (
 	"slices"
 
 	"github.com/redoubtdb/redoubt/internal/slot"
-	"github.com/redoubtdb/redoubt/snapshot/internal/merge"
+	"github.com/redoubtdb/redoubt/snapshot/merge"
 	"github.com/redoubtdb/redoubt/wal"
 )
 

@@ -5,7 +5,7 @@ import (
 	"context"
 	"os"
 
-	"github.com/redoubtdb/redoubt/internal/history/spool"
+	"github.com/redoubtdb/redoubt/snapshot/spool"
 )
 
 // Workspace is a directory for a job's temporary files, which are encrypted. If the process is killed, the next job or

@@ -12,8 +12,8 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/redoubtdb/redoubt/internal/test/awsstub"
-	"github.com/redoubtdb/redoubt/internal/test/testenv"
+	"github.com/redoubtdb/redoubt/test/awsstub"
+	"github.com/redoubtdb/redoubt/test/testenv"
 )
 
 // The test program is the provider, too: terraform starts it as such.

@@ -11,7 +11,7 @@ import (
 
 	"github.com/blues/jsonata-go"
 
-	"github.com/redoubtdb/redoubt/internal/test/awsstub"
+	"github.com/redoubtdb/redoubt/test/awsstub"
 )
 
 const endpointProbe = `

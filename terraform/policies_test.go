@@ -9,8 +9,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/redoubtdb/redoubt/internal/control/storeaccess"
-	"github.com/redoubtdb/redoubt/internal/test/iam"
+	"github.com/redoubtdb/redoubt/control/storeaccess"
+	"github.com/redoubtdb/redoubt/test/iam"
 )
 
 // What the deployment of testdata/policies.tftest.hcl has.

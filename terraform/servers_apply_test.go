@@ -15,8 +15,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/redoubtdb/redoubt/internal/test/awsstub"
-	"github.com/redoubtdb/redoubt/internal/test/testenv"
+	"github.com/redoubtdb/redoubt/test/awsstub"
+	"github.com/redoubtdb/redoubt/test/testenv"
 )
 
 // tokyo is a region without zone b.

@@ -24,7 +24,7 @@ func TestServersModule(t *testing.T) {
 	created := newBench(t).testStages(t, "aws-servers", "tests")["creates"]
 	server := caller{applied: created, policy: created["aws_iam_role_policy.this"]["policy"].(string)}
 
-	// internal/test/servers runs an installation under the manual's policy.
+	// test/servers runs an installation under the manual's policy.
 	manual := regexp.MustCompile("{\"Version\": \"2012-10-17\"[^`]*").FindString(readFile(t, "../docs/operating/install.md"))
 	manual = strings.NewReplacer("arn:aws:s3:::bucket", storeARN, "prod/", "redoubt/", "KEY_ARN", keysARN+"mrk-1").Replace(manual)
 	for _, want := range statements(t, manual) {

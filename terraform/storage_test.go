@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/redoubtdb/redoubt/internal/test/awsstub"
+	"github.com/redoubtdb/redoubt/test/awsstub"
 )
 
 // deployment is the storage, and a disk that stands for all that uses it.

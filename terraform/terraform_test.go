@@ -1,5 +1,5 @@
 // Package terraform_test runs terraform on the modules and examples, with a stub provider that has only the
-// schema of hashicorp/aws (internal/test/awsstub). It also runs the machines' scripts against a real etcd and
+// schema of hashicorp/aws (test/awsstub). It also runs the machines' scripts against a real etcd and
 // a stub of the aws command. With the build tag aws (`make aws`), it runs the real provider against moto.
 package terraform_test
 
@@ -11,7 +11,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/redoubtdb/redoubt/internal/test/testenv"
+	"github.com/redoubtdb/redoubt/test/testenv"
 )
 
 func TestFormat(t *testing.T) {

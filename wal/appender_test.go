@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/redoubtdb/redoubt/internal/test/bubble"
+	"github.com/redoubtdb/redoubt/test/bubble"
 )
 
 // gatedWriter is a Writer whose every append waits for the test's answer.

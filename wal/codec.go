@@ -9,10 +9,10 @@ import (
 
 	"github.com/golang/snappy"
 
-	"github.com/redoubtdb/redoubt/internal/base/broken"
-	"github.com/redoubtdb/redoubt/internal/base/bufpool"
-	"github.com/redoubtdb/redoubt/internal/base/large"
-	"github.com/redoubtdb/redoubt/internal/storage/level"
+	"github.com/redoubtdb/redoubt/internal/broken"
+	"github.com/redoubtdb/redoubt/internal/mem/bufpool"
+	"github.com/redoubtdb/redoubt/internal/mem/large"
+	"github.com/redoubtdb/redoubt/wal/level"
 )
 
 const (

@@ -82,7 +82,7 @@
 //	0      2    0x00 0x02, which no run of units begins with
 //	2      1    1: the plain text is in snappy's block format; or 0
 //	3      4    generation of the data key
-//	7      16   salt of the term's key (package internal/crypto/keyring)
+//	7      16   salt of the term's key (package snapshot/keyring)
 //	23          pieces of 256 KiB, of which the last may be shorter, each under AES-256-GCM
 //	            and followed by its tag
 //

@@ -8,8 +8,8 @@ import (
 
 	"github.com/golang/snappy"
 
-	"github.com/redoubtdb/redoubt/internal/base/large"
-	"github.com/redoubtdb/redoubt/internal/storage/level"
+	"github.com/redoubtdb/redoubt/internal/mem/large"
+	"github.com/redoubtdb/redoubt/wal/level"
 )
 
 // Sizes of an encrypted payload, see the package comment.

@@ -6,8 +6,8 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
-	"github.com/redoubtdb/redoubt/internal/base/large"
-	"github.com/redoubtdb/redoubt/internal/storage/level"
+	"github.com/redoubtdb/redoubt/internal/mem/large"
+	"github.com/redoubtdb/redoubt/wal/level"
 )
 
 // Kind tells what an entry's payload is.
@@ -51,7 +51,7 @@ func (p Position) String() string {
 
 // Entry is the unit of the log.
 type Entry struct {
-	Level   int // that its reader must know, see package internal/storage/level; 0: the first
+	Level   int // that its reader must know, see package wal/level; 0: the first
 	Kind    Kind
 	Epoch   int64
 	Seq     uint64

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"testing"
 
-	"github.com/redoubtdb/redoubt/internal/storage/level"
+	"github.com/redoubtdb/redoubt/wal/level"
 )
 
 // TestEntryKeepsItsLevel: it is the number by which every version, the first released

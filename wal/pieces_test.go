@@ -8,7 +8,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/redoubtdb/redoubt/internal/storage/level"
+	"github.com/redoubtdb/redoubt/wal/level"
 )
 
 func largeEntry() *Entry {

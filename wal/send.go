@@ -10,9 +10,9 @@ import (
 	"sync"
 	"time"
 
-	"github.com/redoubtdb/redoubt/internal/base/backoff"
-	"github.com/redoubtdb/redoubt/internal/base/broken"
-	"github.com/redoubtdb/redoubt/internal/base/bufpool"
+	"github.com/redoubtdb/redoubt/internal/broken"
+	"github.com/redoubtdb/redoubt/internal/mem/bufpool"
+	"github.com/redoubtdb/redoubt/internal/net/backoff"
 )
 
 // Group commit. Add appends each unit to the open batch and returns at once. A sender turns batches into entries:

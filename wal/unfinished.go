@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/redoubtdb/redoubt/internal/base/broken"
+	"github.com/redoubtdb/redoubt/internal/broken"
 )
 
 // Unfinished holds the entries that an Appender had accepted and not seen committed when its epoch ended. The log

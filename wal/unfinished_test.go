@@ -12,8 +12,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/redoubtdb/redoubt/internal/base/large"
-	"github.com/redoubtdb/redoubt/internal/test/bubble"
+	"github.com/redoubtdb/redoubt/internal/mem/large"
+	"github.com/redoubtdb/redoubt/test/bubble"
 )
 
 // A fate is how far the appends of one epoch get: so many are begun, of which so many are stored, of which so many

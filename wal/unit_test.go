@@ -5,7 +5,7 @@ import (
 	"reflect"
 	"testing"
 
-	"github.com/redoubtdb/redoubt/internal/base/large"
+	"github.com/redoubtdb/redoubt/internal/mem/large"
 )
 
 func TestEffectsEqualThePayload(t *testing.T) {

@@ -13,10 +13,10 @@ import (
 	"os/signal"
 	"syscall"
 
-	"github.com/redoubtdb/redoubt/cmd/internal/cli"
-	"github.com/redoubtdb/redoubt/internal/base/crashexit"
-	"github.com/redoubtdb/redoubt/internal/base/timerslack"
-	"github.com/redoubtdb/redoubt/internal/cadence"
+	"github.com/redoubtdb/redoubt/cmd/cli"
+	"github.com/redoubtdb/redoubt/internal/sys/cadence"
+	"github.com/redoubtdb/redoubt/internal/sys/crashexit"
+	"github.com/redoubtdb/redoubt/internal/sys/timerslack"
 )
 
 func main() {

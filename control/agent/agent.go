@@ -20,10 +20,10 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/redoubtdb/redoubt/control/fleet"
-	"github.com/redoubtdb/redoubt/control/internal/preflight"
-	"github.com/redoubtdb/redoubt/internal/base/backoff"
-	"github.com/redoubtdb/redoubt/internal/base/bytesize"
-	"github.com/redoubtdb/redoubt/internal/control/keywrap"
+	"github.com/redoubtdb/redoubt/control/keywrap"
+	"github.com/redoubtdb/redoubt/control/preflight"
+	"github.com/redoubtdb/redoubt/internal/net/backoff"
+	"github.com/redoubtdb/redoubt/internal/text/bytesize"
 	"github.com/redoubtdb/redoubt/s3segments"
 )
 

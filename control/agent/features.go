@@ -12,7 +12,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/redoubtdb/redoubt/internal/storage/level"
+	"github.com/redoubtdb/redoubt/wal/level"
 )
 
 // FeatureSharding is listed by `redoubt version --json` of an engine whose nodes a control plane can run in cluster mode.

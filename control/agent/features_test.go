@@ -8,7 +8,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/redoubtdb/redoubt/internal/test/testenv"
+	"github.com/redoubtdb/redoubt/test/testenv"
 )
 
 func TestEnginesAreAskedForTheirFeatures(t *testing.T) {

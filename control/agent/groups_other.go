@@ -6,7 +6,7 @@ import (
 	"errors"
 	"syscall"
 
-	"github.com/redoubtdb/redoubt/internal/base/bytesize"
+	"github.com/redoubtdb/redoubt/internal/text/bytesize"
 )
 
 // groups do not exist here.

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/control/fleet"
-	"github.com/redoubtdb/redoubt/internal/base/flock"
+	"github.com/redoubtdb/redoubt/internal/sys/flock"
 )
 
 // host is the machine of folders on disk and real processes.

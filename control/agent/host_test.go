@@ -18,7 +18,7 @@ import (
 	"testing"
 
 	"github.com/redoubtdb/redoubt/control/fleet"
-	"github.com/redoubtdb/redoubt/internal/test/testenv"
+	"github.com/redoubtdb/redoubt/test/testenv"
 )
 
 // testHost has engines that are shell scripts:

@@ -16,8 +16,8 @@ import (
 	"github.com/redoubtdb/redoubt/control/fleet"
 	"github.com/redoubtdb/redoubt/control/spec"
 	"github.com/redoubtdb/redoubt/etcdfence"
-	"github.com/redoubtdb/redoubt/internal/history/snapsocket"
 	"github.com/redoubtdb/redoubt/internal/telemetry/metricsserver"
+	"github.com/redoubtdb/redoubt/snapshot/snapsocket"
 )
 
 // heapShare is GOMEMLIMIT, in percent of a node's memory. What it has beyond maxmemory is for the buffers of

@@ -10,8 +10,8 @@ import (
 	"testing"
 
 	"github.com/redoubtdb/redoubt/control/fleet"
-	"github.com/redoubtdb/redoubt/internal/storage/level"
-	"github.com/redoubtdb/redoubt/internal/test/testenv"
+	"github.com/redoubtdb/redoubt/test/testenv"
+	"github.com/redoubtdb/redoubt/wal/level"
 )
 
 func TestOlderEngineGetsOnlyItsSettings(t *testing.T) {

@@ -5,7 +5,7 @@ import (
 	"errors"
 
 	"github.com/redoubtdb/redoubt/control/fleet"
-	"github.com/redoubtdb/redoubt/internal/control/keywrap"
+	"github.com/redoubtdb/redoubt/control/keywrap"
 )
 
 // unwrapped are assignments with their private keys, and why those of some nodes are not at hand.

@@ -13,19 +13,19 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/redoubtdb/redoubt/control/console"
+	"github.com/redoubtdb/redoubt/control/controlstate"
 	"github.com/redoubtdb/redoubt/control/fleet"
-	"github.com/redoubtdb/redoubt/control/internal/console"
-	"github.com/redoubtdb/redoubt/control/internal/imports"
-	"github.com/redoubtdb/redoubt/control/internal/live"
-	"github.com/redoubtdb/redoubt/control/internal/regions"
-	"github.com/redoubtdb/redoubt/control/internal/restores"
+	"github.com/redoubtdb/redoubt/control/imports"
+	"github.com/redoubtdb/redoubt/control/keywrap"
+	"github.com/redoubtdb/redoubt/control/live"
+	"github.com/redoubtdb/redoubt/control/regions"
+	"github.com/redoubtdb/redoubt/control/restores"
 	"github.com/redoubtdb/redoubt/control/store"
 	"github.com/redoubtdb/redoubt/control/token"
 	"github.com/redoubtdb/redoubt/control/wire"
-	"github.com/redoubtdb/redoubt/internal/base/bytesize"
-	"github.com/redoubtdb/redoubt/internal/control/controlstate"
-	"github.com/redoubtdb/redoubt/internal/control/keywrap"
 	"github.com/redoubtdb/redoubt/internal/telemetry/audit"
+	"github.com/redoubtdb/redoubt/internal/text/bytesize"
 	"github.com/redoubtdb/redoubt/s3segments"
 )
 

@@ -11,8 +11,8 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/redoubtdb/redoubt/control/api"
-	"github.com/redoubtdb/redoubt/control/internal/apitest"
-	"github.com/redoubtdb/redoubt/control/internal/etcdtest"
+	"github.com/redoubtdb/redoubt/control/apitest"
+	"github.com/redoubtdb/redoubt/control/etcdtest"
 	"github.com/redoubtdb/redoubt/control/token"
 	"github.com/redoubtdb/redoubt/control/wire"
 )

@@ -12,7 +12,7 @@ import (
 
 	"github.com/redoubtdb/redoubt/control/spec"
 	"github.com/redoubtdb/redoubt/control/wire"
-	"github.com/redoubtdb/redoubt/internal/jobs/changes"
+	"github.com/redoubtdb/redoubt/jobs/changes"
 )
 
 // maxFilters bounds a stream's patterns, and its databases.

@@ -9,12 +9,12 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/redoubtdb/redoubt/control/api"
-	"github.com/redoubtdb/redoubt/control/internal/apitest"
+	"github.com/redoubtdb/redoubt/control/apitest"
+	"github.com/redoubtdb/redoubt/control/health"
 	"github.com/redoubtdb/redoubt/control/store"
 	"github.com/redoubtdb/redoubt/control/token"
 	"github.com/redoubtdb/redoubt/control/wire"
-	"github.com/redoubtdb/redoubt/internal/health"
-	"github.com/redoubtdb/redoubt/internal/test/testenv"
+	"github.com/redoubtdb/redoubt/test/testenv"
 )
 
 func TestHealthConditions(t *testing.T) {

@@ -8,11 +8,11 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/redoubtdb/redoubt/control/internal/browse"
-	"github.com/redoubtdb/redoubt/control/internal/live"
+	"github.com/redoubtdb/redoubt/control/browse"
+	"github.com/redoubtdb/redoubt/control/live"
 	"github.com/redoubtdb/redoubt/control/spec"
 	"github.com/redoubtdb/redoubt/control/wire"
-	"github.com/redoubtdb/redoubt/internal/base/printable"
+	"github.com/redoubtdb/redoubt/internal/text/printable"
 )
 
 // dataRoutes return the data in clusters, regardless of their ACLs. Every request is audited.

@@ -10,7 +10,7 @@ import (
 	"github.com/redoubtdb/redoubt/internal/telemetry/audit"
 )
 
-// Keys and values of running nodes are tested in internal/test/browser.
+// Keys and values of running nodes are tested in test/browser.
 func TestDataRequestsAreCheckedAndAudited(t *testing.T) {
 	admin, end := audited(t)
 	admin.do(201, `POST clusters {"name":"shop","node_memory":"1GiB","acl_name":"open-access"}`)

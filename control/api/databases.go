@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strconv"
 
+	"github.com/redoubtdb/redoubt/control/browse"
 	"github.com/redoubtdb/redoubt/control/fleet"
-	"github.com/redoubtdb/redoubt/control/internal/browse"
 	"github.com/redoubtdb/redoubt/control/spec"
 	"github.com/redoubtdb/redoubt/internal/config"
 )

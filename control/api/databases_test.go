@@ -3,8 +3,8 @@ package api
 import (
 	"testing"
 
+	"github.com/redoubtdb/redoubt/control/browse"
 	"github.com/redoubtdb/redoubt/control/fleet"
-	"github.com/redoubtdb/redoubt/control/internal/browse"
 )
 
 func TestDatabasesWithKeysStay(t *testing.T) {

@@ -6,8 +6,8 @@ import (
 	"net/http"
 	"time"
 
+	"github.com/redoubtdb/redoubt/control/controlstate"
 	"github.com/redoubtdb/redoubt/control/wire"
-	"github.com/redoubtdb/redoubt/internal/control/controlstate"
 )
 
 // saveTimeout is how long the response to a change waits for object storage.

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/redoubtdb/redoubt/control/etcdregistry"
 	"github.com/redoubtdb/redoubt/control/wire"
-	"github.com/redoubtdb/redoubt/internal/control/etcdregistry"
 	"github.com/redoubtdb/redoubt/internal/etcd/etcdset"
 )
 

@@ -14,8 +14,8 @@ import (
 	"github.com/redoubtdb/redoubt/control/token"
 	"github.com/redoubtdb/redoubt/control/wire"
 	"github.com/redoubtdb/redoubt/etcdfence"
-	"github.com/redoubtdb/redoubt/internal/history/logread"
-	"github.com/redoubtdb/redoubt/internal/jobs/changes"
+	"github.com/redoubtdb/redoubt/jobs/changes"
+	"github.com/redoubtdb/redoubt/snapshot/logread"
 )
 
 // recheckEvery is how often a stream's token and cluster are looked at again.

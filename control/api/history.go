@@ -10,9 +10,9 @@ import (
 
 	"github.com/redoubtdb/redoubt/control/spec"
 	"github.com/redoubtdb/redoubt/control/wire"
-	"github.com/redoubtdb/redoubt/internal/base/moment"
-	"github.com/redoubtdb/redoubt/internal/history/logread"
-	"github.com/redoubtdb/redoubt/internal/jobs/changes"
+	"github.com/redoubtdb/redoubt/internal/text/moment"
+	"github.com/redoubtdb/redoubt/jobs/changes"
+	"github.com/redoubtdb/redoubt/snapshot/logread"
 )
 
 // History finds the changes of a key in a cluster's log.

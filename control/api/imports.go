@@ -4,7 +4,7 @@ import (
 	"errors"
 	"net/http"
 
-	"github.com/redoubtdb/redoubt/control/internal/imports"
+	"github.com/redoubtdb/redoubt/control/imports"
 	"github.com/redoubtdb/redoubt/control/wire"
 )
 

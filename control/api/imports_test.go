@@ -8,8 +8,8 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
-	"github.com/redoubtdb/redoubt/control/internal/apitest"
-	"github.com/redoubtdb/redoubt/control/internal/imports"
+	"github.com/redoubtdb/redoubt/control/apitest"
+	"github.com/redoubtdb/redoubt/control/imports"
 	"github.com/redoubtdb/redoubt/control/store"
 	"github.com/redoubtdb/redoubt/control/wire"
 )

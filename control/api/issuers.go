@@ -10,11 +10,11 @@ import (
 	"strings"
 	"time"
 
+	"github.com/redoubtdb/redoubt/control/issuerkeys"
 	"github.com/redoubtdb/redoubt/control/spec"
 	"github.com/redoubtdb/redoubt/control/store"
 	"github.com/redoubtdb/redoubt/control/wire"
 	"github.com/redoubtdb/redoubt/etcdfence"
-	"github.com/redoubtdb/redoubt/internal/control/issuerkeys"
 	"github.com/redoubtdb/redoubt/internal/crypto/idtoken"
 	"github.com/redoubtdb/redoubt/internal/crypto/idtoken/fetch"
 )

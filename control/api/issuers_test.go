@@ -9,7 +9,7 @@ import (
 	"github.com/redoubtdb/redoubt/control/wire"
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/crypto/idtoken"
-	"github.com/redoubtdb/redoubt/internal/test/oidcstub"
+	"github.com/redoubtdb/redoubt/test/oidcstub"
 )
 
 func (c caller) answers(status int, want, request string) {

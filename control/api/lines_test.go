@@ -8,7 +8,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/redoubtdb/redoubt/internal/jobs/changes"
+	"github.com/redoubtdb/redoubt/jobs/changes"
 )
 
 // largeKey is a change whose line has many pieces.

@@ -4,12 +4,12 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/redoubtdb/redoubt/control/internal/live"
+	"github.com/redoubtdb/redoubt/control/live"
 	"github.com/redoubtdb/redoubt/control/wire"
 	"github.com/redoubtdb/redoubt/etcdfence"
 )
 
-// Nodes that answer are in internal/test/browser.
+// Nodes that answer are in test/browser.
 func TestLiveWithoutAnswers(t *testing.T) {
 	admin, shop := twoTeams(t)
 	old, err := etcdfence.Open(admin.a.Etcd, "shop", 0, etcdfence.Options{}).Register(t.Context(), etcdfence.NodeInfo{ID: "old", Role: "primary"})

@@ -8,7 +8,7 @@ import (
 
 	"github.com/redoubtdb/redoubt/control/spec"
 	"github.com/redoubtdb/redoubt/control/wire"
-	"github.com/redoubtdb/redoubt/internal/jobs/changes"
+	"github.com/redoubtdb/redoubt/jobs/changes"
 )
 
 // LostWrites reads what a region has set aside after the other one was promoted.

@@ -9,7 +9,7 @@ import (
 
 	"github.com/redoubtdb/redoubt/control/fleet"
 	"github.com/redoubtdb/redoubt/control/spec"
-	"github.com/redoubtdb/redoubt/internal/base/printable"
+	"github.com/redoubtdb/redoubt/internal/text/printable"
 )
 
 // keyCheckTimeout leaves most of requestTimeout for the change itself.

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"sync"
 
-	"github.com/redoubtdb/redoubt/internal/base/yamljson"
+	"github.com/redoubtdb/redoubt/control/yamljson"
 )
 
 //go:embed openapi.yaml

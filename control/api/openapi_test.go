@@ -10,12 +10,12 @@ import (
 	"testing"
 
 	"github.com/redoubtdb/redoubt/control/api"
+	"github.com/redoubtdb/redoubt/control/browse"
 	"github.com/redoubtdb/redoubt/control/fleet"
-	"github.com/redoubtdb/redoubt/control/internal/browse"
-	"github.com/redoubtdb/redoubt/control/internal/live"
+	"github.com/redoubtdb/redoubt/control/live"
 	"github.com/redoubtdb/redoubt/control/spec"
 	"github.com/redoubtdb/redoubt/control/wire"
-	"github.com/redoubtdb/redoubt/internal/base/yamljson"
+	"github.com/redoubtdb/redoubt/control/yamljson"
 	"github.com/redoubtdb/redoubt/internal/telemetry/insight"
 )
 

@@ -14,8 +14,8 @@ import (
 	"github.com/redoubtdb/redoubt/control/spec"
 	"github.com/redoubtdb/redoubt/control/store"
 	"github.com/redoubtdb/redoubt/control/wire"
-	"github.com/redoubtdb/redoubt/internal/region/pairing"
-	"github.com/redoubtdb/redoubt/internal/region/pairing/pairstore"
+	"github.com/redoubtdb/redoubt/region/pairing"
+	"github.com/redoubtdb/redoubt/region/pairing/pairstore"
 )
 
 // paired is a cluster that is or was in a pair of regions, or a copy of one, so its users and parameters can differ from its resources.

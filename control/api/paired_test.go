@@ -7,8 +7,8 @@ import (
 	"testing"
 
 	"github.com/redoubtdb/redoubt/control/api"
+	"github.com/redoubtdb/redoubt/control/apitest"
 	"github.com/redoubtdb/redoubt/control/client"
-	"github.com/redoubtdb/redoubt/control/internal/apitest"
 	"github.com/redoubtdb/redoubt/control/wire"
 	"github.com/redoubtdb/redoubt/s3segments"
 )

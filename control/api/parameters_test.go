@@ -6,8 +6,8 @@ import (
 	"testing"
 
 	"github.com/redoubtdb/redoubt/control/api"
+	"github.com/redoubtdb/redoubt/control/apitest"
 	"github.com/redoubtdb/redoubt/control/fleet"
-	"github.com/redoubtdb/redoubt/control/internal/apitest"
 	"github.com/redoubtdb/redoubt/control/wire"
 	"github.com/redoubtdb/redoubt/s3segments"
 )

@@ -7,17 +7,17 @@ import (
 	"slices"
 	"time"
 
+	"github.com/redoubtdb/redoubt/control/effects"
 	"github.com/redoubtdb/redoubt/control/fleet"
-	"github.com/redoubtdb/redoubt/control/internal/effects"
 	"github.com/redoubtdb/redoubt/control/reconcile"
 	"github.com/redoubtdb/redoubt/control/spec"
 	"github.com/redoubtdb/redoubt/control/store"
 	"github.com/redoubtdb/redoubt/control/wire"
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/etcd/userrules"
-	"github.com/redoubtdb/redoubt/internal/region/pairing"
-	"github.com/redoubtdb/redoubt/internal/region/pairing/fitness"
-	"github.com/redoubtdb/redoubt/internal/region/pairing/pairstore"
+	"github.com/redoubtdb/redoubt/region/pairing"
+	"github.com/redoubtdb/redoubt/region/pairing/fitness"
+	"github.com/redoubtdb/redoubt/region/pairing/pairstore"
 )
 
 // dryRun makes the handler of a change answer with a wire.Plan instead. Dry runs have their own routes, because an older

@@ -7,10 +7,10 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/redoubtdb/redoubt/control/internal/regions"
+	"github.com/redoubtdb/redoubt/control/regions"
 	"github.com/redoubtdb/redoubt/control/spec"
 	"github.com/redoubtdb/redoubt/control/wire"
-	"github.com/redoubtdb/redoubt/internal/jobs/region"
+	"github.com/redoubtdb/redoubt/jobs/switchover"
 )
 
 func (a *API) regionRoutes() []route {
@@ -18,7 +18,7 @@ func (a *API) regionRoutes() []route {
 	return []route{
 		{http.MethodGet, cluster + "region", wire.Read, a.ofRegion(a.getRegion)},
 		{http.MethodGet, cluster + "promotion-preview", wire.Read, a.ofRegion(a.previewPromotion)},
-		{http.MethodPost, cluster + "switchover", wire.Operate, a.ofRegion(a.changeRegion(switchover))},
+		{http.MethodPost, cluster + "switchover", wire.Operate, a.ofRegion(a.changeRegion(startSwitchover))},
 		{http.MethodPost, cluster + "cancel-switchover", wire.Operate, a.ofRegion(a.changeRegion(cancelSwitchover))},
 		{http.MethodPost, cluster + "detach", wire.Operate, a.ofRegion(a.changeRegion(detach))},
 		{http.MethodPost, cluster + "promote", wire.Operate, a.ofRegion(a.promote)},
@@ -32,14 +32,14 @@ type regionRequest struct {
 }
 
 var (
-	switchover        = regionRequest{(*region.Region).Switchover, "SwitchoverRequested", "a switchover"}
-	cancelSwitchover  = regionRequest{(*region.Region).Cancel, "SwitchoverCancelRequested", "cancellation of the switchover"}
-	detach            = regionRequest{(*region.Region).Detach, "DetachRequested", "the end of the pair"}
-	promotion         = regionRequest{(*region.Region).Promote, "PromotionRequested", "a promotion that may lose data"}
+	startSwitchover   = regionRequest{(*switchover.Region).Switchover, "SwitchoverRequested", "a switchover"}
+	cancelSwitchover  = regionRequest{(*switchover.Region).Cancel, "SwitchoverCancelRequested", "cancellation of the switchover"}
+	detach            = regionRequest{(*switchover.Region).Detach, "DetachRequested", "the end of the pair"}
+	promotion         = regionRequest{(*switchover.Region).Promote, "PromotionRequested", "a promotion that may lose data"}
 	evictingPromotion = regionRequest{promoteAndEvict, "PromotionRequested", "a promotion that may lose data and evict keys"}
 )
 
-func promoteAndEvict(r *region.Region, ctx context.Context, o region.Options) (*region.Status, error) {
+func promoteAndEvict(r *switchover.Region, ctx context.Context, o switchover.Options) (*switchover.Status, error) {
 	o.AllowKeyLoss = true
 	return r.Promote(ctx, o)
 }
@@ -50,13 +50,13 @@ func (q regionRequest) within(text string) (regionRequest, error) {
 	switch {
 	case text == "":
 		return q, nil
-	case q.reason != switchover.reason:
+	case q.reason != startSwitchover.reason:
 		return q, spec.Problems{{Path: "timeout", Message: "applies only to a switchover"}}
 	case err != nil || timeout <= 0:
 		return q, spec.Problems{{Path: "timeout", Message: "must be a duration greater than 0, such as 30s"}}
 	}
 	step := q.step
-	q.step = func(r *region.Region, ctx context.Context, o region.Options) (*region.Status, error) {
+	q.step = func(r *switchover.Region, ctx context.Context, o switchover.Options) (*switchover.Status, error) {
 		o.Timeout = timeout
 		return step(r, ctx, o)
 	}
@@ -68,11 +68,11 @@ func (q regionRequest) allowingClientChanges(allow bool) (regionRequest, error) 
 	switch {
 	case !allow:
 		return q, nil
-	case q.reason != switchover.reason:
+	case q.reason != startSwitchover.reason:
 		return q, spec.Problems{{Path: "allow_client_changes", Message: "applies only to a switchover"}}
 	}
 	step := q.step
-	q.step = func(r *region.Region, ctx context.Context, o region.Options) (*region.Status, error) {
+	q.step = func(r *switchover.Region, ctx context.Context, o switchover.Options) (*switchover.Status, error) {
 		o.AllowClientChanges = true
 		return step(r, ctx, o)
 	}
@@ -108,9 +108,9 @@ func (a *API) ofRegion(handle regionHandler) handler {
 
 func regionProblem(err error) error {
 	switch {
-	case errors.Is(err, region.ErrStale):
+	case errors.Is(err, switchover.ErrStale):
 		return staleGeneration(err.Error())
-	case errors.Is(err, region.ErrRefused), errors.Is(err, region.ErrCancelled):
+	case errors.Is(err, switchover.ErrRefused), errors.Is(err, switchover.ErrCancelled):
 		return wrongPhase(err.Error())
 	}
 	return err

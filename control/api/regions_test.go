@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/redoubtdb/redoubt/control/api"
-	"github.com/redoubtdb/redoubt/control/internal/apitest"
+	"github.com/redoubtdb/redoubt/control/apitest"
 	"github.com/redoubtdb/redoubt/control/wire"
 	"github.com/redoubtdb/redoubt/s3segments"
 )

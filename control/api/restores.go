@@ -7,12 +7,12 @@ import (
 	"slices"
 	"time"
 
-	"github.com/redoubtdb/redoubt/control/internal/live"
-	"github.com/redoubtdb/redoubt/control/internal/restores"
+	"github.com/redoubtdb/redoubt/control/live"
+	"github.com/redoubtdb/redoubt/control/restorejob"
+	"github.com/redoubtdb/redoubt/control/restores"
 	"github.com/redoubtdb/redoubt/control/spec"
 	"github.com/redoubtdb/redoubt/control/wire"
-	"github.com/redoubtdb/redoubt/internal/control/restorejob"
-	"github.com/redoubtdb/redoubt/internal/jobs/restore"
+	"github.com/redoubtdb/redoubt/jobs/restore"
 	"github.com/redoubtdb/redoubt/snapshot"
 )
 

@@ -7,15 +7,15 @@ import (
 	"testing"
 
 	"github.com/redoubtdb/redoubt/control/api"
-	"github.com/redoubtdb/redoubt/control/internal/apitest"
+	"github.com/redoubtdb/redoubt/control/apitest"
 	"github.com/redoubtdb/redoubt/control/token"
 	"github.com/redoubtdb/redoubt/control/wire"
 	"github.com/redoubtdb/redoubt/etcdfence"
-	"github.com/redoubtdb/redoubt/internal/region/pairing"
-	"github.com/redoubtdb/redoubt/internal/region/pairing/pairstore"
-	"github.com/redoubtdb/redoubt/internal/storage/bucketkeys"
-	"github.com/redoubtdb/redoubt/internal/test/stores"
+	"github.com/redoubtdb/redoubt/region/pairing"
+	"github.com/redoubtdb/redoubt/region/pairing/pairstore"
 	"github.com/redoubtdb/redoubt/s3segments"
+	"github.com/redoubtdb/redoubt/s3segments/bucketkeys"
+	"github.com/redoubtdb/redoubt/test/stores"
 )
 
 func TestSecondPrimaryIsRefused(t *testing.T) {

@@ -19,7 +19,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/redoubtdb/redoubt/internal/base/atomicfile"
+	"github.com/redoubtdb/redoubt/internal/sys/atomicfile"
 )
 
 const selfSignedFor = 10 * 365 * 24 * time.Hour

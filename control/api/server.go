@@ -13,7 +13,7 @@ import (
 
 	"golang.org/x/net/netutil"
 
-	"github.com/redoubtdb/redoubt/internal/base/quickack"
+	"github.com/redoubtdb/redoubt/internal/net/quickack"
 )
 
 const (

@@ -16,7 +16,7 @@ import (
 
 	"github.com/redoubtdb/redoubt/control/api"
 	"github.com/redoubtdb/redoubt/internal/crypto/tlsfiles"
-	"github.com/redoubtdb/redoubt/internal/test/testenv"
+	"github.com/redoubtdb/redoubt/test/testenv"
 )
 
 func quiet() *slog.Logger { return slog.New(slog.DiscardHandler) }

@@ -3,7 +3,7 @@ package api
 import (
 	"fmt"
 
-	"github.com/redoubtdb/redoubt/control/internal/effects"
+	"github.com/redoubtdb/redoubt/control/effects"
 	"github.com/redoubtdb/redoubt/control/spec"
 	"github.com/redoubtdb/redoubt/etcdfence"
 )

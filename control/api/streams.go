@@ -7,8 +7,8 @@ import (
 	"sync"
 
 	"github.com/redoubtdb/redoubt/control/wire"
-	"github.com/redoubtdb/redoubt/internal/base/bytesize"
-	"github.com/redoubtdb/redoubt/internal/jobs/changes"
+	"github.com/redoubtdb/redoubt/internal/text/bytesize"
+	"github.com/redoubtdb/redoubt/jobs/changes"
 )
 
 // DefaultChangesMemory is Access.ChangesMemory when that is 0.

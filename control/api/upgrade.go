@@ -7,8 +7,8 @@ import (
 	"github.com/redoubtdb/redoubt/control/spec"
 	"github.com/redoubtdb/redoubt/control/wire"
 	"github.com/redoubtdb/redoubt/etcdfence"
-	"github.com/redoubtdb/redoubt/internal/base/moment"
-	"github.com/redoubtdb/redoubt/internal/jobs/admin"
+	"github.com/redoubtdb/redoubt/internal/text/moment"
+	"github.com/redoubtdb/redoubt/jobs/admin"
 )
 
 func (a *API) finalizeUpgrade(r *request) (reply, error) {

@@ -9,7 +9,7 @@ import (
 
 	"github.com/redoubtdb/redoubt/control/store"
 	"github.com/redoubtdb/redoubt/control/wire"
-	"github.com/redoubtdb/redoubt/internal/region/writable"
+	"github.com/redoubtdb/redoubt/region/writable"
 )
 
 // errNotWritable gives no reason, because the request has no token.

@@ -3,7 +3,7 @@
 //
 // A job that loads data into memory runs as a child process of the same program (`redoubt snapshot ...`) at a
 // lower priority, and ends with its context. Every job can be retried, and reuses what an earlier attempt has
-// finished. A snapshot's child may run under another control plane (package control/internal/spread).
+// finished. A snapshot's child may run under another control plane (package control/spread).
 //
 // A child seeds a new cluster in bounded memory (snapshot.Repo.Import). For a point-in-time recovery, it reads the source
 // cluster's snapshots and log with the source's encryption keys, and writes nothing there. RDB files are downloaded first.
@@ -51,14 +51,14 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
-	"github.com/redoubtdb/redoubt/control/internal/spread"
 	"github.com/redoubtdb/redoubt/control/reconcile"
 	"github.com/redoubtdb/redoubt/control/spec"
+	"github.com/redoubtdb/redoubt/control/spread"
 	"github.com/redoubtdb/redoubt/etcdfence"
-	"github.com/redoubtdb/redoubt/internal/base/bytesize"
-	"github.com/redoubtdb/redoubt/internal/base/child"
-	"github.com/redoubtdb/redoubt/internal/base/priority"
-	"github.com/redoubtdb/redoubt/internal/jobs/childexit"
+	"github.com/redoubtdb/redoubt/internal/sys/child"
+	"github.com/redoubtdb/redoubt/internal/sys/priority"
+	"github.com/redoubtdb/redoubt/internal/text/bytesize"
+	"github.com/redoubtdb/redoubt/jobs/childexit"
 	"github.com/redoubtdb/redoubt/s3segments"
 	"github.com/redoubtdb/redoubt/snapshot"
 )

@@ -11,10 +11,10 @@ import (
 
 	"github.com/redoubtdb/redoubt/control/backup"
 	"github.com/redoubtdb/redoubt/control/reconcile"
-	"github.com/redoubtdb/redoubt/internal/test/cluster"
-	"github.com/redoubtdb/redoubt/internal/test/stores"
-	"github.com/redoubtdb/redoubt/internal/test/testenv"
 	"github.com/redoubtdb/redoubt/s3segments"
+	"github.com/redoubtdb/redoubt/test/cluster"
+	"github.com/redoubtdb/redoubt/test/stores"
+	"github.com/redoubtdb/redoubt/test/testenv"
 )
 
 // leaderKey is what the elected control plane has.

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/redoubtdb/redoubt/internal/base/child"
+	"github.com/redoubtdb/redoubt/internal/sys/child"
 )
 
 // Command prepares a child of this program that reads a cluster's objects with its master keys. The child has no fence,

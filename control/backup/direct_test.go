@@ -11,8 +11,8 @@ import (
 	"github.com/redoubtdb/redoubt/control/spec"
 	"github.com/redoubtdb/redoubt/control/wire"
 	"github.com/redoubtdb/redoubt/etcdfence"
-	"github.com/redoubtdb/redoubt/internal/test/cluster"
-	"github.com/redoubtdb/redoubt/internal/test/testenv"
+	"github.com/redoubtdb/redoubt/test/cluster"
+	"github.com/redoubtdb/redoubt/test/testenv"
 )
 
 // list stores a resource in etcd, as the control plane does.

@@ -9,8 +9,8 @@ import (
 	"strings"
 
 	"github.com/redoubtdb/redoubt/control/reconcile"
-	"github.com/redoubtdb/redoubt/internal/crypto/keyring"
 	"github.com/redoubtdb/redoubt/s3segments"
+	"github.com/redoubtdb/redoubt/snapshot/keyring"
 )
 
 var _ reconcile.EncryptingSnapshotter = (*Worker)(nil)

@@ -6,8 +6,8 @@ import (
 	"testing"
 
 	"github.com/redoubtdb/redoubt/control/reconcile"
-	"github.com/redoubtdb/redoubt/internal/test/testenv"
 	"github.com/redoubtdb/redoubt/s3segments"
+	"github.com/redoubtdb/redoubt/test/testenv"
 )
 
 func TestChildrenGetTheClustersKeysOnly(t *testing.T) {

@@ -3,12 +3,12 @@ package backup
 import (
 	"context"
 
-	"github.com/redoubtdb/redoubt/internal/crypto/keyring"
 	"github.com/redoubtdb/redoubt/internal/crypto/masterkey"
-	"github.com/redoubtdb/redoubt/internal/history/clusterlog"
-	"github.com/redoubtdb/redoubt/internal/history/logread"
-	"github.com/redoubtdb/redoubt/internal/jobs/changes"
+	"github.com/redoubtdb/redoubt/jobs/changes"
 	"github.com/redoubtdb/redoubt/s3segments"
+	"github.com/redoubtdb/redoubt/snapshot/clusterlog"
+	"github.com/redoubtdb/redoubt/snapshot/keyring"
+	"github.com/redoubtdb/redoubt/snapshot/logread"
 )
 
 // History finds the changes of a key, as changes.Source.History does. keys are the cluster's master keys.

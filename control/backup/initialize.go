@@ -11,11 +11,11 @@ import (
 
 	"github.com/redoubtdb/redoubt/control/reconcile"
 	"github.com/redoubtdb/redoubt/etcdfence"
-	"github.com/redoubtdb/redoubt/internal/base/child"
-	"github.com/redoubtdb/redoubt/internal/history/clusterlog"
-	"github.com/redoubtdb/redoubt/internal/jobs/recovery"
+	"github.com/redoubtdb/redoubt/internal/sys/child"
+	"github.com/redoubtdb/redoubt/jobs/recovery"
 	"github.com/redoubtdb/redoubt/s3segments"
 	"github.com/redoubtdb/redoubt/snapshot"
+	"github.com/redoubtdb/redoubt/snapshot/clusterlog"
 )
 
 // seed is the data of new shards. It has run import that data, and may first fetch it. The nil seed is empty.

@@ -13,9 +13,9 @@ import (
 	"github.com/redoubtdb/redoubt/control/backup"
 	"github.com/redoubtdb/redoubt/control/reconcile"
 	"github.com/redoubtdb/redoubt/control/spec"
-	"github.com/redoubtdb/redoubt/internal/test/keytest"
-	"github.com/redoubtdb/redoubt/internal/test/testenv"
 	"github.com/redoubtdb/redoubt/s3segments"
+	"github.com/redoubtdb/redoubt/test/keytest"
+	"github.com/redoubtdb/redoubt/test/testenv"
 )
 
 // resource creates a snapshot of cluster shop for a new resource.

@@ -8,7 +8,7 @@ import (
 
 	"github.com/redoubtdb/redoubt/control/reconcile"
 	"github.com/redoubtdb/redoubt/etcdfence"
-	"github.com/redoubtdb/redoubt/internal/bucket/bucketclock"
+	"github.com/redoubtdb/redoubt/s3segments/bucketclock"
 	"github.com/redoubtdb/redoubt/snapshot"
 )
 

@@ -13,11 +13,11 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/redoubtdb/redoubt/control/reconcile"
-	"github.com/redoubtdb/redoubt/internal/base/diskspace"
-	"github.com/redoubtdb/redoubt/internal/base/progress"
 	"github.com/redoubtdb/redoubt/internal/etcd/etcdkeys"
-	"github.com/redoubtdb/redoubt/internal/storage/bucketkeys"
+	"github.com/redoubtdb/redoubt/internal/sys/diskspace"
+	"github.com/redoubtdb/redoubt/internal/text/progress"
 	"github.com/redoubtdb/redoubt/s3segments"
+	"github.com/redoubtdb/redoubt/s3segments/bucketkeys"
 )
 
 // part is how much of an object is in memory at a time.

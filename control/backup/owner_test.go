@@ -8,8 +8,8 @@ import (
 
 	"github.com/redoubtdb/redoubt/control/backup"
 	"github.com/redoubtdb/redoubt/control/reconcile"
-	"github.com/redoubtdb/redoubt/internal/test/testenv"
 	"github.com/redoubtdb/redoubt/s3segments"
+	"github.com/redoubtdb/redoubt/test/testenv"
 )
 
 // TestFolderOfAnother: a cluster whose objects were taken over from another etcd can be

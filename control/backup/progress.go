@@ -3,7 +3,7 @@ package backup
 import (
 	"time"
 
-	"github.com/redoubtdb/redoubt/internal/base/progress"
+	"github.com/redoubtdb/redoubt/internal/text/progress"
 )
 
 // gauge is told what share of a job is done, and what the job is doing. It is for one goroutine at a time.

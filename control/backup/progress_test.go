@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/redoubtdb/redoubt/control/reconcile"
-	"github.com/redoubtdb/redoubt/internal/test/testenv"
+	"github.com/redoubtdb/redoubt/test/testenv"
 )
 
 // The children tell their progress to the worker, for a snapshot and for each kind of seed.

@@ -9,8 +9,8 @@ import (
 
 	"github.com/redoubtdb/redoubt/control/spec"
 	"github.com/redoubtdb/redoubt/etcdfence"
-	"github.com/redoubtdb/redoubt/internal/base/moment"
-	"github.com/redoubtdb/redoubt/internal/jobs/changes"
+	"github.com/redoubtdb/redoubt/internal/text/moment"
+	"github.com/redoubtdb/redoubt/jobs/changes"
 	"github.com/redoubtdb/redoubt/s3segments"
 )
 

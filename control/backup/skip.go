@@ -4,7 +4,7 @@ import (
 	"strings"
 
 	"github.com/redoubtdb/redoubt/control/reconcile"
-	"github.com/redoubtdb/redoubt/internal/base/advice"
+	"github.com/redoubtdb/redoubt/internal/text/advice"
 )
 
 var (

@@ -4,14 +4,14 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/redoubtdb/redoubt/control/internal/spread"
 	"github.com/redoubtdb/redoubt/control/reconcile"
-	"github.com/redoubtdb/redoubt/internal/base/diskspace"
-	"github.com/redoubtdb/redoubt/internal/base/memlimit"
+	"github.com/redoubtdb/redoubt/control/spread"
 	"github.com/redoubtdb/redoubt/internal/buildinfo"
-	"github.com/redoubtdb/redoubt/internal/storage/autosnap"
-	"github.com/redoubtdb/redoubt/internal/storage/level"
+	"github.com/redoubtdb/redoubt/internal/config/autosnap"
+	"github.com/redoubtdb/redoubt/internal/mem/memlimit"
+	"github.com/redoubtdb/redoubt/internal/sys/diskspace"
 	"github.com/redoubtdb/redoubt/snapshot"
+	"github.com/redoubtdb/redoubt/wal/level"
 )
 
 // NewPool returns the Config.Pool of the control plane with an ID. cfg needs no Fence.

@@ -8,10 +8,10 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/control/backup"
-	"github.com/redoubtdb/redoubt/control/internal/spread"
 	"github.com/redoubtdb/redoubt/control/reconcile"
-	"github.com/redoubtdb/redoubt/internal/test/keytest"
-	"github.com/redoubtdb/redoubt/internal/test/testenv"
+	"github.com/redoubtdb/redoubt/control/spread"
+	"github.com/redoubtdb/redoubt/test/keytest"
+	"github.com/redoubtdb/redoubt/test/testenv"
 )
 
 func TestAnotherControlPlaneTakesTheSnapshots(t *testing.T) {

@@ -16,9 +16,9 @@ import (
 	"github.com/redoubtdb/redoubt/control/backup"
 	"github.com/redoubtdb/redoubt/control/reconcile"
 	"github.com/redoubtdb/redoubt/control/spec"
-	"github.com/redoubtdb/redoubt/internal/test/badobjects"
-	"github.com/redoubtdb/redoubt/internal/test/cluster"
-	"github.com/redoubtdb/redoubt/internal/test/testenv"
+	"github.com/redoubtdb/redoubt/test/badobjects"
+	"github.com/redoubtdb/redoubt/test/cluster"
+	"github.com/redoubtdb/redoubt/test/testenv"
 )
 
 // withBadObjects sends the requests of the worker and its children through a proxy that can fail single objects.

@@ -12,9 +12,9 @@ import (
 	"github.com/redoubtdb/redoubt/control/certs"
 	"github.com/redoubtdb/redoubt/control/fleet"
 	"github.com/redoubtdb/redoubt/control/reconcile"
-	"github.com/redoubtdb/redoubt/internal/test/clocktest"
-	"github.com/redoubtdb/redoubt/internal/test/stores"
-	"github.com/redoubtdb/redoubt/internal/test/testenv"
+	"github.com/redoubtdb/redoubt/test/clocktest"
+	"github.com/redoubtdb/redoubt/test/stores"
+	"github.com/redoubtdb/redoubt/test/testenv"
 )
 
 func must(t *testing.T, err error) {

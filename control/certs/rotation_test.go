@@ -7,11 +7,11 @@ import (
 
 	"github.com/redoubtdb/redoubt/control/certs"
 	"github.com/redoubtdb/redoubt/control/fleet"
+	"github.com/redoubtdb/redoubt/control/keywrap"
 	"github.com/redoubtdb/redoubt/control/reconcile"
-	"github.com/redoubtdb/redoubt/internal/control/keywrap"
 	"github.com/redoubtdb/redoubt/internal/crypto/pki"
-	"github.com/redoubtdb/redoubt/internal/test/kmsstub"
-	"github.com/redoubtdb/redoubt/internal/test/stores"
+	"github.com/redoubtdb/redoubt/test/kmsstub"
+	"github.com/redoubtdb/redoubt/test/stores"
 )
 
 const day = 24 * time.Hour

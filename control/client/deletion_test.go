@@ -4,8 +4,8 @@ import (
 	"errors"
 	"testing"
 
+	"github.com/redoubtdb/redoubt/control/apitest"
 	"github.com/redoubtdb/redoubt/control/client"
-	"github.com/redoubtdb/redoubt/control/internal/apitest"
 	"github.com/redoubtdb/redoubt/control/wire"
 )
 

@@ -8,7 +8,7 @@ import (
 
 	"github.com/redoubtdb/redoubt/control/spec"
 	"github.com/redoubtdb/redoubt/control/wire"
-	"github.com/redoubtdb/redoubt/internal/base/printable"
+	"github.com/redoubtdb/redoubt/internal/text/printable"
 )
 
 // mayBeOlder follows the refusal of a path or a field that the control plane does not know.

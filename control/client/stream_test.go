@@ -5,8 +5,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/redoubtdb/redoubt/control/apitest"
 	"github.com/redoubtdb/redoubt/control/client"
-	"github.com/redoubtdb/redoubt/control/internal/apitest"
 	"github.com/redoubtdb/redoubt/control/wire"
 )
 

@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/control/wire"
-	"github.com/redoubtdb/redoubt/internal/base/textfile"
+	"github.com/redoubtdb/redoubt/internal/text/textfile"
 )
 
 // TokenSource is asked for the token of each request: an ID token may live for less time

@@ -10,9 +10,9 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
-	"github.com/redoubtdb/redoubt/internal/base/backoff"
 	"github.com/redoubtdb/redoubt/internal/etcd/etcderr"
 	"github.com/redoubtdb/redoubt/internal/etcd/etcdlist"
+	"github.com/redoubtdb/redoubt/internal/net/backoff"
 )
 
 var (

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/control/spec"
-	"github.com/redoubtdb/redoubt/internal/base/bytesize"
+	"github.com/redoubtdb/redoubt/internal/text/bytesize"
 )
 
 // Host is what an agent says of its machine.

@@ -11,8 +11,8 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
-	"github.com/redoubtdb/redoubt/internal/base/backoff"
 	"github.com/redoubtdb/redoubt/internal/etcd/etcderr"
+	"github.com/redoubtdb/redoubt/internal/net/backoff"
 )
 
 // HostTakenError is ErrHostTaken with who has it.

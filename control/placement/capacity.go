@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/redoubtdb/redoubt/control/spec"
-	"github.com/redoubtdb/redoubt/internal/base/bytesize"
+	"github.com/redoubtdb/redoubt/internal/text/bytesize"
 )
 
 // Capacity reports what of a cluster its hosts could not hold even if nothing else were on them: it

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/redoubtdb/redoubt/control/spec"
-	"github.com/redoubtdb/redoubt/internal/base/bytesize"
+	"github.com/redoubtdb/redoubt/internal/text/bytesize"
 )
 
 func TestCapacity(t *testing.T) {

@@ -20,7 +20,7 @@ import (
 	"strings"
 
 	"github.com/redoubtdb/redoubt/control/fleet"
-	"github.com/redoubtdb/redoubt/internal/base/bytesize"
+	"github.com/redoubtdb/redoubt/internal/text/bytesize"
 )
 
 // ErrNoRoom: no host can take the node. The error's text says why, for people.

@@ -6,8 +6,8 @@ import (
 	"sync/atomic"
 
 	"github.com/redoubtdb/redoubt/control/fleet"
-	"github.com/redoubtdb/redoubt/internal/base/backoff"
 	"github.com/redoubtdb/redoubt/internal/crypto/pki"
+	"github.com/redoubtdb/redoubt/internal/net/backoff"
 	"github.com/redoubtdb/redoubt/internal/telemetry/certexpiry"
 )
 

@@ -6,11 +6,11 @@ import (
 	"strings"
 	"time"
 
+	"github.com/redoubtdb/redoubt/control/health"
 	"github.com/redoubtdb/redoubt/control/reconcile"
-	"github.com/redoubtdb/redoubt/internal/base/backoff"
 	"github.com/redoubtdb/redoubt/internal/etcd/etcdhash"
 	"github.com/redoubtdb/redoubt/internal/etcd/etcdset"
-	"github.com/redoubtdb/redoubt/internal/health"
+	"github.com/redoubtdb/redoubt/internal/net/backoff"
 )
 
 // recompareEvery follows a difference, so that its condition clears soon after the member is replaced. It is

@@ -7,10 +7,10 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/redoubtdb/redoubt/control/controlstate"
+	"github.com/redoubtdb/redoubt/control/health"
 	"github.com/redoubtdb/redoubt/control/reconcile"
-	"github.com/redoubtdb/redoubt/internal/cadence"
-	"github.com/redoubtdb/redoubt/internal/control/controlstate"
-	"github.com/redoubtdb/redoubt/internal/health"
+	"github.com/redoubtdb/redoubt/internal/sys/cadence"
 )
 
 // recordFinding stores a finding for package health, or deletes it if the value is empty. It retries until ctx ends.

@@ -4,8 +4,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/redoubtdb/redoubt/internal/test/bubble"
-	"github.com/redoubtdb/redoubt/internal/test/clocktest"
+	"github.com/redoubtdb/redoubt/test/bubble"
+	"github.com/redoubtdb/redoubt/test/clocktest"
 )
 
 func TestUnfitness(t *testing.T) {

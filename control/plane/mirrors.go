@@ -3,7 +3,7 @@ package plane
 import (
 	"context"
 
-	"github.com/redoubtdb/redoubt/internal/region/mirror"
+	"github.com/redoubtdb/redoubt/region/mirror"
 )
 
 // publishMirrorMetrics serves the lag of each cluster's mirror until ctx ends. Only the leader does, so an alert fires once.

@@ -9,8 +9,8 @@ import (
 
 	"github.com/redoubtdb/redoubt/control/api"
 	"github.com/redoubtdb/redoubt/control/fleet"
-	"github.com/redoubtdb/redoubt/control/internal/preflight"
-	"github.com/redoubtdb/redoubt/internal/health"
+	"github.com/redoubtdb/redoubt/control/health"
+	"github.com/redoubtdb/redoubt/control/preflight"
 )
 
 var errDown = errors.New("it is down")

@@ -6,9 +6,9 @@ import (
 	"sync"
 	"time"
 
+	"github.com/redoubtdb/redoubt/control/controlstate"
 	"github.com/redoubtdb/redoubt/control/reconcile"
-	"github.com/redoubtdb/redoubt/internal/cadence"
-	"github.com/redoubtdb/redoubt/internal/control/controlstate"
+	"github.com/redoubtdb/redoubt/internal/sys/cadence"
 )
 
 const (

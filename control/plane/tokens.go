@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/control/token"
-	"github.com/redoubtdb/redoubt/internal/base/backoff"
+	"github.com/redoubtdb/redoubt/internal/net/backoff"
 )
 
 // tokenMetricsEvery is how often the tokens are read for their metrics.

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/control/fleet"
-	"github.com/redoubtdb/redoubt/internal/bucket/bucketclock"
+	"github.com/redoubtdb/redoubt/s3segments/bucketclock"
 )
 
 // ErrClock is why a control plane issues and deletes nothing while its clock is outvoted or unchecked.

@@ -15,7 +15,7 @@
 //   - A node's name is never reused. Its assignment stays until the agent reports that the node is completely
 //     removed. A host that returns after its nodes were replaced stops them.
 //   - Replicas are upgraded before the primary. A downgrade is refused, because the older engine could not
-//     read what is written once all nodes have the newer one (internal/storage/level).
+//     read what is written once all nodes have the newer one (wal/level).
 //   - A replacement starts before the node that it replaces stops. If no replacement is possible, the node
 //     stays, and the status says why.
 //   - Data is deleted only after a requested final snapshot exists.
@@ -39,7 +39,7 @@
 // # Shards
 //
 // The topology in etcd says which shards there are, and the nodes follow it. Their numbers have gaps, and need not
-// include 0. Only a resharding job (internal/jobs/reshard) changes the topology. It creates each new shard before it
+// include 0. Only a resharding job (jobs/reshard) changes the topology. It creates each new shard before it
 // lists it, and marks a shard as removed once it has no slots. So no decision here can stop a shard that has data.
 //
 // Repairs run in all shards at once. Planned steps run in one shard at a time, and end with failovers that

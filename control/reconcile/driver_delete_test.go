@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/redoubtdb/redoubt/control/spec"
-	"github.com/redoubtdb/redoubt/internal/test/bubble"
+	"github.com/redoubtdb/redoubt/test/bubble"
 )
 
 // TestDriverDeletesInTheMiddle: a deletion that is asked for while something else is done

@@ -17,8 +17,8 @@ import (
 	"github.com/redoubtdb/redoubt/control/fleet"
 	"github.com/redoubtdb/redoubt/control/spec"
 	"github.com/redoubtdb/redoubt/etcdfence"
-	"github.com/redoubtdb/redoubt/internal/base/wallclock"
-	"github.com/redoubtdb/redoubt/internal/test/bubble"
+	"github.com/redoubtdb/redoubt/internal/sys/wallclock"
+	"github.com/redoubtdb/redoubt/test/bubble"
 )
 
 // world is everything that a Driver works with, over the model, in the time of a

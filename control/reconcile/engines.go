@@ -7,7 +7,7 @@ import (
 	"github.com/redoubtdb/redoubt/control/placement"
 	"github.com/redoubtdb/redoubt/control/spec"
 	"github.com/redoubtdb/redoubt/etcdfence"
-	"github.com/redoubtdb/redoubt/internal/storage/level"
+	"github.com/redoubtdb/redoubt/wal/level"
 )
 
 // newer reports whether engine a is newer than b; any is newer than none, "".

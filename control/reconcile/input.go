@@ -6,8 +6,8 @@ import (
 	"github.com/redoubtdb/redoubt/control/fleet"
 	"github.com/redoubtdb/redoubt/control/spec"
 	"github.com/redoubtdb/redoubt/etcdfence"
-	"github.com/redoubtdb/redoubt/internal/base/wallclock"
-	"github.com/redoubtdb/redoubt/internal/jobs/reshard"
+	"github.com/redoubtdb/redoubt/internal/sys/wallclock"
+	"github.com/redoubtdb/redoubt/jobs/reshard"
 )
 
 // DefaultHostGrace is Policy's HostGrace.

@@ -12,8 +12,8 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.etcd.io/etcd/client/v3/concurrency"
 
-	"github.com/redoubtdb/redoubt/internal/base/child"
 	"github.com/redoubtdb/redoubt/internal/etcd/etcdkeys"
+	"github.com/redoubtdb/redoubt/internal/sys/child"
 )
 
 // electionKey is what elected control planes have a key below.

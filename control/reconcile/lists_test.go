@@ -5,9 +5,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/redoubtdb/redoubt/control/internal/jobs"
+	"github.com/redoubtdb/redoubt/control/jobs"
 	"github.com/redoubtdb/redoubt/control/spec"
-	"github.com/redoubtdb/redoubt/internal/test/bubble"
+	"github.com/redoubtdb/redoubt/test/bubble"
 )
 
 // withSettledShop runs a test with a driver that makes only the passes that the test asks for.

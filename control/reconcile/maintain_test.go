@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/redoubtdb/redoubt/control/internal/jobs"
-	"github.com/redoubtdb/redoubt/internal/test/bubble"
+	"github.com/redoubtdb/redoubt/control/jobs"
+	"github.com/redoubtdb/redoubt/test/bubble"
 )
 
 // guarded runs a test in place of the shards' snapshots.

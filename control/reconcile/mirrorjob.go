@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/redoubtdb/redoubt/control/internal/jobs"
+	"github.com/redoubtdb/redoubt/control/jobs"
 	"github.com/redoubtdb/redoubt/control/spec"
 )
 

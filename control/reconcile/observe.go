@@ -9,7 +9,7 @@ import (
 
 	"github.com/redoubtdb/redoubt/control/spec"
 	"github.com/redoubtdb/redoubt/etcdfence"
-	"github.com/redoubtdb/redoubt/internal/storage/autosnap"
+	"github.com/redoubtdb/redoubt/internal/config/autosnap"
 )
 
 // observed is an Input but for what comes from lists, and all parameters.

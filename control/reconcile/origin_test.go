@@ -9,7 +9,7 @@ import (
 	"testing/synctest"
 
 	"github.com/redoubtdb/redoubt/control/spec"
-	"github.com/redoubtdb/redoubt/internal/test/bubble"
+	"github.com/redoubtdb/redoubt/test/bubble"
 )
 
 // bucket is an Inventory. The world's lock guards its fields.

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/control/fleet"
-	"github.com/redoubtdb/redoubt/control/internal/jobs"
+	"github.com/redoubtdb/redoubt/control/jobs"
 	"github.com/redoubtdb/redoubt/control/spec"
 )
 

@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/redoubtdb/redoubt/internal/history/verdict"
+	"github.com/redoubtdb/redoubt/snapshot/verdict"
 )
 
 // awaitRepair reports whether the shard's nodes disagree with each other or with the log, or storage cannot restore the data.

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/redoubtdb/redoubt/control/fleet"
-	"github.com/redoubtdb/redoubt/internal/base/bytesize"
+	"github.com/redoubtdb/redoubt/internal/text/bytesize"
 )
 
 // reshardKeys begins the key of a resharding job, and the number of shards ends it.

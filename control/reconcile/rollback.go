@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/redoubtdb/redoubt/internal/storage/level"
+	"github.com/redoubtdb/redoubt/wal/level"
 )
 
 // raiseFloor records that a node has an engine that is not older than the floor.

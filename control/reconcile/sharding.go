@@ -9,7 +9,7 @@ import (
 
 	"github.com/redoubtdb/redoubt/control/spec"
 	"github.com/redoubtdb/redoubt/etcdfence"
-	"github.com/redoubtdb/redoubt/internal/jobs/reshard"
+	"github.com/redoubtdb/redoubt/jobs/reshard"
 )
 
 // Sharding is Shards that can run clusters in cluster mode.

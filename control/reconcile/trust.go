@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/control/fleet"
-	"github.com/redoubtdb/redoubt/internal/base/wallclock"
 	"github.com/redoubtdb/redoubt/internal/crypto/pki"
+	"github.com/redoubtdb/redoubt/internal/sys/wallclock"
 )
 
 // Trust is what a cluster's certificates are to be like. The zero value asks for nothing but that they

@@ -14,9 +14,9 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/control/fleet"
-	"github.com/redoubtdb/redoubt/internal/base/backoff"
-	"github.com/redoubtdb/redoubt/internal/control/keywrap"
-	"github.com/redoubtdb/redoubt/node/endpoint"
+	"github.com/redoubtdb/redoubt/control/keywrap"
+	"github.com/redoubtdb/redoubt/internal/net/backoff"
+	"github.com/redoubtdb/redoubt/relay/endpoint"
 )
 
 // unreadRetry is how often it is tried to read endpoints that could not be read.

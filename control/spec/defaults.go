@@ -1,6 +1,6 @@
 package spec
 
-import "github.com/redoubtdb/redoubt/internal/base/bytesize"
+import "github.com/redoubtdb/redoubt/internal/text/bytesize"
 
 // Values of Cluster.DefaultsVersion. A released default never changes: a correction is a new version.
 const (

@@ -3,7 +3,7 @@ package spec
 import (
 	"testing"
 
-	"github.com/redoubtdb/redoubt/internal/base/bytesize"
+	"github.com/redoubtdb/redoubt/internal/text/bytesize"
 )
 
 func TestMaxMemory(t *testing.T) {

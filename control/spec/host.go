@@ -3,7 +3,7 @@ package spec
 import (
 	"time"
 
-	"github.com/redoubtdb/redoubt/internal/base/bytesize"
+	"github.com/redoubtdb/redoubt/internal/text/bytesize"
 )
 
 // Host is a machine, or a part of one, that nodes can run on.

@@ -10,8 +10,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/redoubtdb/redoubt/internal/base/moment"
 	"github.com/redoubtdb/redoubt/internal/crypto/idtoken"
+	"github.com/redoubtdb/redoubt/internal/text/moment"
 )
 
 // DefaultKeepKeys is Issuer.KeepKeys.

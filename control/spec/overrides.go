@@ -9,8 +9,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/redoubtdb/redoubt/internal/base/suggest"
 	"github.com/redoubtdb/redoubt/internal/config"
+	"github.com/redoubtdb/redoubt/internal/text/suggest"
 )
 
 // Overlay merges layers of settings. A later layer overrides the earlier ones.

@@ -3,7 +3,7 @@ package spec
 import (
 	"slices"
 
-	"github.com/redoubtdb/redoubt/internal/storage/autosnap"
+	"github.com/redoubtdb/redoubt/internal/config/autosnap"
 )
 
 // Values of RegionStatus.Role.

@@ -3,7 +3,7 @@ package spec
 import (
 	"time"
 
-	"github.com/redoubtdb/redoubt/internal/base/moment"
+	"github.com/redoubtdb/redoubt/internal/text/moment"
 )
 
 // LogRetention is the parameter that says how far back a cluster can be restored at least.

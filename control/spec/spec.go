@@ -3,7 +3,7 @@
 // clock.
 package spec
 
-import "github.com/redoubtdb/redoubt/internal/base/bytesize"
+import "github.com/redoubtdb/redoubt/internal/text/bytesize"
 
 // Cluster is one database as it is asked for. Names and meaning are those of
 // aws_memorydb_cluster where that has them.

@@ -5,7 +5,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/redoubtdb/redoubt/internal/base/bytesize"
+	"github.com/redoubtdb/redoubt/internal/text/bytesize"
 )
 
 // Phase is the state of a resource, as a person and Terraform see it. The words are

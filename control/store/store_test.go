@@ -12,10 +12,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/redoubtdb/redoubt/control/internal/etcdtest"
+	"github.com/redoubtdb/redoubt/control/etcdtest"
 	"github.com/redoubtdb/redoubt/control/spec"
 	"github.com/redoubtdb/redoubt/control/wire"
-	"github.com/redoubtdb/redoubt/internal/test/testenv"
+	"github.com/redoubtdb/redoubt/test/testenv"
 )
 
 func TestMain(m *testing.M) { os.Exit(etcdtest.Main(m)) }

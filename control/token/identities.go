@@ -15,10 +15,10 @@ import (
 
 	"github.com/redoubtdb/redoubt/control/spec"
 	"github.com/redoubtdb/redoubt/control/wire"
-	"github.com/redoubtdb/redoubt/internal/base/printable"
-	"github.com/redoubtdb/redoubt/internal/base/textfile"
-	"github.com/redoubtdb/redoubt/internal/base/yamljson"
+	"github.com/redoubtdb/redoubt/control/yamljson"
 	"github.com/redoubtdb/redoubt/internal/crypto/idtoken"
+	"github.com/redoubtdb/redoubt/internal/text/printable"
+	"github.com/redoubtdb/redoubt/internal/text/textfile"
 )
 
 // Identities are those who are let in by an ID token of OpenID Connect, of which nothing is

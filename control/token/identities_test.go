@@ -13,8 +13,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/redoubtdb/redoubt/internal/test/oidcstub"
-	"github.com/redoubtdb/redoubt/internal/test/testenv"
+	"github.com/redoubtdb/redoubt/test/oidcstub"
+	"github.com/redoubtdb/redoubt/test/testenv"
 )
 
 func TestIdentities(t *testing.T) {

@@ -13,8 +13,8 @@ import (
 
 	"github.com/coreos/go-oidc/v3/oidc"
 
-	"github.com/redoubtdb/redoubt/internal/base/textfile"
 	"github.com/redoubtdb/redoubt/internal/crypto/idtoken/fetch"
+	"github.com/redoubtdb/redoubt/internal/text/textfile"
 )
 
 // ErrIssuerAway: an ID token cannot be judged now.

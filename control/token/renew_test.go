@@ -9,7 +9,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/redoubtdb/redoubt/control/internal/etcdtest"
+	"github.com/redoubtdb/redoubt/control/etcdtest"
 	"github.com/redoubtdb/redoubt/control/wire"
 )
 

@@ -26,9 +26,9 @@ import (
 
 	"github.com/redoubtdb/redoubt/control/spec"
 	"github.com/redoubtdb/redoubt/control/wire"
-	"github.com/redoubtdb/redoubt/internal/base/printable"
 	"github.com/redoubtdb/redoubt/internal/crypto/idtoken"
 	"github.com/redoubtdb/redoubt/internal/etcd/etcdkeys"
+	"github.com/redoubtdb/redoubt/internal/text/printable"
 )
 
 const prefix = etcdkeys.ControlTokens

@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/redoubtdb/redoubt/internal/base/bytesize"
-	"github.com/redoubtdb/redoubt/internal/base/printable"
+	"github.com/redoubtdb/redoubt/internal/text/bytesize"
+	"github.com/redoubtdb/redoubt/internal/text/printable"
 )
 
 // NewImport asks for an empty cluster to follow running servers of Redis or Valkey.

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/redoubtdb/redoubt/internal/base/yamljson"
+	"github.com/redoubtdb/redoubt/control/yamljson"
 )
 
 const alerts = "../monitoring/alerts.yml"

@@ -16,7 +16,7 @@ import (
 
 	"github.com/redis/go-redis/v9/logging"
 
-	"github.com/redoubtdb/redoubt/internal/test/testenv"
+	"github.com/redoubtdb/redoubt/test/testenv"
 )
 
 var (

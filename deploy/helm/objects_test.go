@@ -14,8 +14,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/redoubtdb/redoubt/internal/base/yamljson"
-	"github.com/redoubtdb/redoubt/internal/test/testenv"
+	"github.com/redoubtdb/redoubt/control/yamljson"
+	"github.com/redoubtdb/redoubt/test/testenv"
 )
 
 const (

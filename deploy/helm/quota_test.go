@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
-	"github.com/redoubtdb/redoubt/internal/test/testenv"
+	"github.com/redoubtdb/redoubt/test/testenv"
 )
 
 // The quota is at least four times the sum of the head limits, or else the notes warn. They also warn without TLS.

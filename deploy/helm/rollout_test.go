@@ -11,8 +11,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/redoubtdb/redoubt/internal/base/yamljson"
-	"github.com/redoubtdb/redoubt/internal/test/testenv"
+	"github.com/redoubtdb/redoubt/control/yamljson"
+	"github.com/redoubtdb/redoubt/test/testenv"
 )
 
 // stubCluster answers the chart's lookups and returns a kubeconfig. members has a letter for each pod of etcd:

@@ -1,4 +1,4 @@
-# Generated from the table of conditions: go test ./internal/telemetry/condition -update
+# Generated from the table of conditions: go test ./control/health/condition -update
 #
 # Prometheus rules for Redoubt. docs/operating/monitoring.md explains how to install them.
 #

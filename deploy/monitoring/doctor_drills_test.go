@@ -11,9 +11,9 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"github.com/redoubtdb/redoubt/internal/telemetry/condition"
-	"github.com/redoubtdb/redoubt/internal/test/runbooks"
-	"github.com/redoubtdb/redoubt/internal/test/testenv"
+	"github.com/redoubtdb/redoubt/control/health/condition"
+	"github.com/redoubtdb/redoubt/test/runbooks"
+	"github.com/redoubtdb/redoubt/test/testenv"
 )
 
 // shell runs commands on a node's machine.

@@ -8,7 +8,7 @@ import (
 	"regexp"
 	"testing"
 
-	"github.com/redoubtdb/redoubt/internal/test/testenv"
+	"github.com/redoubtdb/redoubt/test/testenv"
 )
 
 // A quarter of the endpoint's probes fail, and the others take up to a second. Unknown results must not count.

@@ -12,8 +12,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/redoubtdb/redoubt/internal/telemetry/condition"
-	"github.com/redoubtdb/redoubt/internal/test/testenv"
+	"github.com/redoubtdb/redoubt/control/health/condition"
+	"github.com/redoubtdb/redoubt/test/testenv"
 )
 
 const (

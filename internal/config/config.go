@@ -8,9 +8,9 @@
 //   - A setting that is given at start needs a field of node.Config with the tag `setting:"name"`.
 //   - A setting that CONFIG shows needs an entry in the bindings of package node, which says where its value is kept.
 //
-// Tests in node and below cmd/internal/cli fail for a declaration without a use and for a use without a declaration.
+// Tests in node and below cmd/cli fail for a declaration without a use and for a use without a declaration.
 // "go test ./internal/config -update" rewrites the reference page. A new flag also appears in docs/reference/cli.md,
-// which the tests of cmd/internal/cli rewrite in the same way.
+// which the tests of cmd/cli rewrite in the same way.
 package config
 
 import (

@@ -9,7 +9,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/redoubtdb/redoubt/internal/base/bytesize"
+	"github.com/redoubtdb/redoubt/internal/text/bytesize"
 )
 
 // Fields maps names of settings to pointers to the variables that hold their values.

@@ -7,9 +7,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/redoubtdb/redoubt/internal/base/bytesize"
-	"github.com/redoubtdb/redoubt/internal/base/moment"
-	"github.com/redoubtdb/redoubt/internal/storage/autosnap"
+	"github.com/redoubtdb/redoubt/internal/config/autosnap"
+	"github.com/redoubtdb/redoubt/internal/text/bytesize"
+	"github.com/redoubtdb/redoubt/internal/text/moment"
 )
 
 // The kinds in this file have a syntax of their own. Their errors are Redis's.

@@ -2,7 +2,7 @@
 const js = require("@eslint/js");
 const globals = require("globals");
 
-const browser = "control/internal/console/**";
+const browser = "control/console/**";
 
 module.exports = [
   js.configs.recommended,

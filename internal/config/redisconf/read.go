@@ -11,8 +11,8 @@ import (
 	"regexp"
 	"strings"
 
-	"github.com/redoubtdb/redoubt/internal/base/textfile"
-	"github.com/redoubtdb/redoubt/node/resp"
+	"github.com/redoubtdb/redoubt/internal/resp"
+	"github.com/redoubtdb/redoubt/internal/text/textfile"
 )
 
 // maxFiles is how many files may be read for one configuration. It ends includes that go in a circle.

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/redoubtdb/redoubt/internal/base/textfile"
+	"github.com/redoubtdb/redoubt/internal/text/textfile"
 )
 
 // keyText is one key of a file, without white space and comments. It may span lines.

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/redoubtdb/redoubt/internal/test/kmsstub"
+	"github.com/redoubtdb/redoubt/test/kmsstub"
 )
 
 func keyFile(t *testing.T, content string) string {

@@ -4,7 +4,7 @@ import (
 	"errors"
 	"testing"
 
-	"github.com/redoubtdb/redoubt/internal/test/kmsstub"
+	"github.com/redoubtdb/redoubt/test/kmsstub"
 )
 
 func TestReplicaOpensWhatALostRegionHasWrapped(t *testing.T) {

@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"github.com/redoubtdb/redoubt/internal/crypto/pki"
-	"github.com/redoubtdb/redoubt/internal/test/testenv"
+	"github.com/redoubtdb/redoubt/test/testenv"
 )
 
 // TestOpenSSL is in the external test package because testenv imports pki.

@@ -10,8 +10,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/redoubtdb/redoubt/internal/base/lookup"
-	"github.com/redoubtdb/redoubt/internal/base/textfile"
+	"github.com/redoubtdb/redoubt/internal/net/lookup"
+	"github.com/redoubtdb/redoubt/internal/text/textfile"
 )
 
 // Client says how servers are talked to. All files may be absent: servers are

@@ -9,7 +9,7 @@ import (
 
 	"google.golang.org/grpc/credentials"
 
-	"github.com/redoubtdb/redoubt/internal/base/lookup"
+	"github.com/redoubtdb/redoubt/internal/net/lookup"
 )
 
 // Credentials makes gRPC connections as Client says, reading the files anew for

@@ -8,7 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/redoubtdb/redoubt/internal/cadence"
+	"github.com/redoubtdb/redoubt/internal/sys/cadence"
 )
 
 // LookEvery is how often a Keeper looks at its files when nothing else is said.

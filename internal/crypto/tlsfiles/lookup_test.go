@@ -9,8 +9,8 @@ import (
 	"path/filepath"
 	"testing"
 
-	"github.com/redoubtdb/redoubt/internal/base/lookup"
-	"github.com/redoubtdb/redoubt/internal/test/nameserver"
+	"github.com/redoubtdb/redoubt/internal/net/lookup"
+	"github.com/redoubtdb/redoubt/test/nameserver"
 )
 
 func TestDialWhileANameServerIsSilent(t *testing.T) {

@@ -10,8 +10,8 @@ import (
 	"testing"
 
 	"github.com/redoubtdb/redoubt/internal/etcd/etcdhash"
-	"github.com/redoubtdb/redoubt/internal/test/stores"
-	"github.com/redoubtdb/redoubt/internal/test/testenv"
+	"github.com/redoubtdb/redoubt/test/stores"
+	"github.com/redoubtdb/redoubt/test/testenv"
 )
 
 func TestFlippedBitOnAMembersDiskIsFound(t *testing.T) {

@@ -17,8 +17,8 @@ import (
 
 	"github.com/redoubtdb/redoubt/internal/etcd/etcdmember"
 	"github.com/redoubtdb/redoubt/internal/etcd/etcdpick"
-	"github.com/redoubtdb/redoubt/internal/test/stores"
-	"github.com/redoubtdb/redoubt/internal/test/testenv"
+	"github.com/redoubtdb/redoubt/test/stores"
+	"github.com/redoubtdb/redoubt/test/testenv"
 )
 
 const patience = testenv.Patience

@@ -10,8 +10,8 @@ import (
 	"path/filepath"
 	"time"
 
-	"github.com/redoubtdb/redoubt/internal/base/atomicfile"
-	"github.com/redoubtdb/redoubt/internal/base/textfile"
+	"github.com/redoubtdb/redoubt/internal/sys/atomicfile"
+	"github.com/redoubtdb/redoubt/internal/text/textfile"
 )
 
 const fileVersion = 1

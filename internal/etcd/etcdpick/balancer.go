@@ -10,7 +10,7 @@ import (
 	"google.golang.org/grpc/balancer/base"
 	"google.golang.org/grpc/resolver"
 
-	"github.com/redoubtdb/redoubt/internal/base/lookup"
+	"github.com/redoubtdb/redoubt/internal/net/lookup"
 )
 
 // policy is the name that the balancer has in gRPC.

@@ -6,7 +6,7 @@ import (
 	"google.golang.org/grpc/mem"
 	"google.golang.org/protobuf/proto"
 
-	"github.com/redoubtdb/redoubt/internal/base/bufpool"
+	"github.com/redoubtdb/redoubt/internal/mem/bufpool"
 )
 
 // buffers is package bufpool as a mem.BufferPool. gRPC's own pool clears a whole megabyte for every message of more

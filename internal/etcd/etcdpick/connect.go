@@ -9,7 +9,7 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/backoff"
 
-	"github.com/redoubtdb/redoubt/internal/base/hedge"
+	"github.com/redoubtdb/redoubt/internal/net/hedge"
 )
 
 // reconnect bounds the pause between connection attempts, which gRPC lets grow to 120 s. After an outage, running

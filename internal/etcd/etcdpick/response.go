@@ -10,7 +10,7 @@ import (
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
 
-	"github.com/redoubtdb/redoubt/internal/base/bufpool"
+	"github.com/redoubtdb/redoubt/internal/mem/bufpool"
 )
 
 // aliasFrom is the size from which a field is left in a ResponseBuffer. A smaller one is cheaper to copy.

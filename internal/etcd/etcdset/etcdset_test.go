@@ -7,10 +7,10 @@ import (
 	"testing"
 
 	"github.com/redoubtdb/redoubt/internal/etcd/etcdset"
-	"github.com/redoubtdb/redoubt/internal/test/bubble"
-	"github.com/redoubtdb/redoubt/internal/test/sim/world"
-	"github.com/redoubtdb/redoubt/internal/test/stores"
-	"github.com/redoubtdb/redoubt/internal/test/testenv"
+	"github.com/redoubtdb/redoubt/test/bubble"
+	"github.com/redoubtdb/redoubt/test/sim/world"
+	"github.com/redoubtdb/redoubt/test/stores"
+	"github.com/redoubtdb/redoubt/test/testenv"
 )
 
 func ok(t *testing.T, err error) {

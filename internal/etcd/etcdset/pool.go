@@ -9,10 +9,10 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
-	"github.com/redoubtdb/redoubt/internal/base/backoff"
 	"github.com/redoubtdb/redoubt/internal/etcd/etcdkeys"
 	"github.com/redoubtdb/redoubt/internal/etcd/etcdmember"
 	"github.com/redoubtdb/redoubt/internal/etcd/etcdwatch"
+	"github.com/redoubtdb/redoubt/internal/net/backoff"
 )
 
 // Dialer makes a client of an etcd. It does not wait for a connection.

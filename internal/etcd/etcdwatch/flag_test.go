@@ -4,9 +4,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/redoubtdb/redoubt/internal/test/bubble"
-	"github.com/redoubtdb/redoubt/internal/test/sim/fabric"
-	"github.com/redoubtdb/redoubt/internal/test/sim/memetcd"
+	"github.com/redoubtdb/redoubt/test/bubble"
+	"github.com/redoubtdb/redoubt/test/sim/fabric"
+	"github.com/redoubtdb/redoubt/test/sim/memetcd"
 )
 
 func TestFlag(t *testing.T) {

@@ -1,7 +1,7 @@
 package migration
 
 import (
-	"github.com/redoubtdb/redoubt/internal/base/broken"
+	"github.com/redoubtdb/redoubt/internal/broken"
 	"github.com/redoubtdb/redoubt/internal/slot"
 )
 

@@ -4,7 +4,7 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/redoubtdb/redoubt/internal/base/broken"
+	"github.com/redoubtdb/redoubt/internal/broken"
 	"github.com/redoubtdb/redoubt/internal/slot"
 )
 

@@ -12,8 +12,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/redoubtdb/redoubt/internal/base/printable"
-	"github.com/redoubtdb/redoubt/internal/test/bubble"
+	"github.com/redoubtdb/redoubt/internal/text/printable"
+	"github.com/redoubtdb/redoubt/test/bubble"
 )
 
 func decode(t *testing.T, lines []byte) (all []Event) {

@@ -15,7 +15,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/redoubtdb/redoubt/internal/base/printable"
+	"github.com/redoubtdb/redoubt/internal/text/printable"
 )
 
 // Event is one line. docs/operating/security.md#audit-log lists the actions.

@@ -13,8 +13,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/redoubtdb/redoubt/internal/base/printable"
 	"github.com/redoubtdb/redoubt/internal/slot"
+	"github.com/redoubtdb/redoubt/internal/text/printable"
 )
 
 const (

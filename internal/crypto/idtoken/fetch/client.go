@@ -11,7 +11,7 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/redoubtdb/redoubt/internal/base/lookup"
+	"github.com/redoubtdb/redoubt/internal/net/lookup"
 )
 
 const (

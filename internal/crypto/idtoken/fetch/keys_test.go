@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"github.com/redoubtdb/redoubt/internal/crypto/idtoken"
-	"github.com/redoubtdb/redoubt/internal/test/oidcstub"
+	"github.com/redoubtdb/redoubt/test/oidcstub"
 )
 
 func TestKeys(t *testing.T) {

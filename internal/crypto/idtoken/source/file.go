@@ -12,8 +12,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/redoubtdb/redoubt/internal/base/textfile"
 	"github.com/redoubtdb/redoubt/internal/crypto/idtoken"
+	"github.com/redoubtdb/redoubt/internal/text/textfile"
 )
 
 // rereadEvery bounds the reads of the file while many clients connect.

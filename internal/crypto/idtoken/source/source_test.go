@@ -14,8 +14,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/redoubtdb/redoubt/internal/test/bubble"
-	"github.com/redoubtdb/redoubt/internal/test/oidcstub"
+	"github.com/redoubtdb/redoubt/test/bubble"
+	"github.com/redoubtdb/redoubt/test/oidcstub"
 )
 
 func TestFileKeepsItsLastToken(t *testing.T) {

@@ -1,3 +1,0 @@
-// Package changescmd implements `redoubt changes` and `redoubt history`, directly or through the control plane.
-// Package internal/jobs/changes reads and delivers the changes.
-package changescmd

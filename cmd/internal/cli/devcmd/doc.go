@@ -1,3 +1,0 @@
-// Package devcmd implements `redoubt dev`: its flags, its welcome text and the hidden command for its child nodes.
-// Package internal/dev runs the servers.
-package devcmd

@@ -1,3 +1,0 @@
-// Package importcmd implements `redoubt import`, the live migration from Redis or Valkey. Package
-// internal/jobs/importer does the work; package snapshotcmd imports files.
-package importcmd

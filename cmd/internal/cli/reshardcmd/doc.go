@@ -1,3 +1,0 @@
-// Package reshardcmd implements `redoubt reshard`, which plans a resharding, starts it and shows its progress.
-// Package internal/jobs/reshard does the work.
-package reshardcmd

@@ -1,3 +1,0 @@
-// Package restorecmd implements `redoubt restore`: it shows the plan, asks for confirmation and applies it, directly
-// or through the control plane. Package internal/jobs/restore does the work.
-package restorecmd
