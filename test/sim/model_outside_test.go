@@ -22,7 +22,7 @@ import (
 	"github.com/redoubtdb/redoubt/test/sim/memetcd"
 )
 
-// stateOutsideKeys lists all that a shard stores besides keys, by its field in keyspace.Keyspace. ARCHITECTURE.md says
+// stateOutsideKeys lists all that a shard stores besides keys, by its field in keyspace.Keyspace. node/README.md says
 // what each operation does with it.
 //
 // A new item that clients define needs code in data/rdb/shardstate.go, snapshot/import_split.go,
