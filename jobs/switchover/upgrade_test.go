@@ -109,7 +109,7 @@ func (s *site) refusesNode(shard int, why string) {
 		Cluster: clusterName, NodeID: "refused", Shard: shard, Listen: "127.0.0.1:7100", Network: p.Network, Etcd: p.Etcd, Store: p.Store, Logger: s.log,
 	})
 	s.must(err)
-	ctx, cancel := context.WithTimeout(s.ctx, time.Minute) // virtual time
+	ctx, cancel := context.WithTimeout(s.ctx, testenv.Patience)
 	defer cancel()
 	if err := errors.Join(n.Run(ctx), n.Close()); !strings.Contains(fmt.Sprint(err), why) {
 		s.t.Fatalf("the node has exited with %v, want %q", err, why)
