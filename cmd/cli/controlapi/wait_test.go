@@ -69,8 +69,8 @@ func TestLongWaitGivesItsReasonWithoutATerminal(t *testing.T) {
 			cmd.SetContext(t.Context())
 			cmd.SetErr(&stderr)
 			cmd.Flags().Bool("json", false, "")
-			w := waiting()
-			if err := cmd.ParseFlags(strings.Fields(flags)); err != nil {
+			w := AddWait(&cmd)
+			if err := cmd.ParseFlags(strings.Fields("--wait " + flags)); err != nil {
 				t.Fatal(err)
 			}
 			if err := w.Follow(&cmd, client, "op-1"); err == nil || strings.Count(stderr.String(), "Still waiting: retrying: it is needed\n") != lines {
