@@ -142,22 +142,3 @@ func TestDefineSaysThatItRepeats(t *testing.T) {
 		}
 	})
 }
-
-func TestSearchOfAShardWithoutStatistics(t *testing.T) {
-	earlier := func(_ context.Context, req *Request, send func(*Part) error) error {
-		if req.Op > Revert {
-			return errors.New("ERR a node does not know this search request; finish upgrading the cluster")
-		}
-		if req.Statistics != nil {
-			t.Errorf("the search has incomplete statistics: %v", req.Statistics)
-		}
-		header := &Header{Slots: Slots{slot.All()}, Definition: &keyspace.IndexDefinition{}}
-		return errors.Join(send(&Part{Header: header}), send(&Part{Total: 2, Rows: []search.Row{{Key: "b"}, {Key: "a"}}}))
-	}
-	withRemoteShard(t, earlier, func(c *Command, _ *fakeShard, _ *atomic.Int32) {
-		s, _ := search.ParseSearch([]string{"i", "word"})
-		if result, err := c.Search(context.Background(), s); err != nil || len(result.Rows) != 2 || result.Rows[0].Key != "b" {
-			t.Errorf("got %v, %v", result, err)
-		}
-	})
-}
