@@ -33,6 +33,8 @@ func TestTargetErrors(t *testing.T) {
 		{[]string{"snapshot", "show", "a", "b"}, exit.Usage, "takes one snapshot name"},
 		{[]string{"snapshot", "creat"}, exit.Usage, "did you mean create?"},
 		{[]string{"server", "init"}, exit.Usage, "did you mean --init?"},
+		{[]string{"cluster", "failover", "shop", "--wait"}, exit.Usage, "has no command \"failover\", did you mean `redoubt failover`?"},
+		{[]string{"cluster", "region", "promote", "shop"}, exit.Usage, "did you mean `redoubt promote`?"},
 		{[]string{"snapshots"}, exit.Usage, "did you mean snapshot?"},
 		{[]string{"wal", "cat", "--from", "9", "--to", "3", "--dir", dir}, exit.NotFound, "not running"},
 		{[]string{"status", "--bogus"}, exit.Usage, "redoubt status --help"},

@@ -122,6 +122,13 @@ func ExplainError(cmd *cobra.Command, err error) error {
 	case errors.As(err, &bad):
 		err = fmt.Errorf("--%s: %w", bad.GetFlag().Name, valueError(err))
 	case errors.As(err, &unknown):
+		// After an unknown subcommand, the flag is not the mistake.
+		if args := cmd.Flags().Args(); cmd.HasSubCommands() && len(args) > 0 {
+			if err := cmd.ValidateArgs(args); err != nil {
+				return err
+			}
+		}
+
 		var names []string
 		cmd.Flags().VisitAll(func(f *pflag.Flag) {
 			if !f.Hidden {

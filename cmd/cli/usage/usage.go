@@ -49,11 +49,28 @@ func Group(use, short, long string) *cobra.Command {
 				hint = fmt.Sprintf(", did you mean --%s?", args[0])
 			} else if similar := cmd.SuggestionsFor(args[0]); len(similar) > 0 {
 				hint = fmt.Sprintf(", did you mean %s?", strings.Join(similar, " or "))
+			} else if top := topLevelCommand(cmd, args); top != nil {
+				hint = fmt.Sprintf(", did you mean `%s`?", top.CommandPath())
 			}
 			return Errorf(cmd, "%s has no command %q%s", cmd.CommandPath(), args[0], hint)
 		},
 		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
+}
+
+// topLevelCommand returns the command of the program that one of a subgroup's arguments names, or nil.
+func topLevelCommand(group *cobra.Command, args []string) *cobra.Command {
+	if !group.HasParent() {
+		return nil
+	}
+	for _, arg := range args {
+		for _, top := range group.Root().Commands() {
+			if top.Name() == arg && top != group && top.IsAvailableCommand() {
+				return top
+			}
+		}
+	}
+	return nil
 }
 
 // NoArgs rejects positional arguments. Where a cluster may be one, package cli has already moved it into --cluster.
