@@ -104,7 +104,7 @@ func TestConfigMessages(t *testing.T) {
 		"az: b\nmaxmemory: 0100\n":                 {"line 2", "maxmemory", "write 100"},
 		"az: b\nmanaged-users: maybe\n":            {"line 2", "managed-users", "maybe"},
 		"az: b\nlease-ttl: 10\n":                   {"line 2", "lease-ttl", "10"},
-		"az: b\nlease-ttl: 2 sec\n":                {"line 2", "lease-ttl", "such as 500ms, 10s"},
+		"az: b\nlease-ttl: 2 secz\n":               {"line 2", "lease-ttl", "such as 500ms, 10s"},
 		"cluster=shop\n":                           {"line 1", "flag: value"},
 		"cluster:shop\n":                           {"line 1", "space after the colon"},
 		"az: b\netcd:\n\t- http://a:1\n":           {"line 3 begins with a tab"},

@@ -85,7 +85,8 @@ func rootWithNode() *cobra.Command {
 func TestValuesAsTyped(t *testing.T) {
 	for _, c := range [][3]string{
 		{"etcd", "http://a:1, http://b:2 ,", "http://a:1,http://b:2"}, {"snapshot-age", "7d", "168h"}, {"snapshot-age", "1w", "168h"},
-		{"snapshot-age", "1.5d 30m", "36h30m"}, {"maxmemory", "1 GiB", "1073741824"}, {"maxmemory-policy", "AllKeys-LRU", "allkeys-lru"},
+		{"lease-ttl", "2 S", "2s"}, {"lease-ttl", "500MS", "500ms"}, {"lease-ttl", "10sec", "10s"}, {"snapshot-age", "1.5d 30 min", "36h30m"},
+		{"maxmemory", "1 GiB", "1073741824"}, {"maxmemory-policy", "AllKeys-LRU", "allkeys-lru"},
 		{"encryption-key", ",", ","}, {"store-path-style", "Yes", "true"}, {"requirepass", "Yes, 2 S ", "Yes, 2 S "},
 	} {
 		flag, typed := c[0], c[1]

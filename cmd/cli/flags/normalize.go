@@ -46,12 +46,12 @@ func normalizeValue(f *pflag.Flag, text string) string {
 // zeroUnits shortens what time.Duration prints: 168h0m0s becomes 168h.
 var zeroUnits = strings.NewReplacer("h0m0s", "h", "m0s", "m")
 
-// inGoNotation rewrites a duration such as 7d for time.ParseDuration, which pflag uses. Any other text is unchanged.
+// inGoNotation rewrites a duration such as "7d" or "30 min" for time.ParseDuration, which pflag uses. Any other text is unchanged.
 func inGoNotation(text string) string {
 	if _, err := time.ParseDuration(text); err == nil {
 		return text
 	}
-	d, err := moment.ParseDuration(text)
+	d, err := moment.ParseSpelled(text)
 	if err != nil {
 		return text // the flag reports it
 	}

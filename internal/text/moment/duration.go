@@ -66,8 +66,14 @@ var (
 
 // parseAgo reads how long before now a moment is: "-10m", "10 minutes ago", "now-1h". Error: errFormat or a reason.
 func parseAgo(s string) (time.Duration, error) {
+	return ParseSpelled(agoMarks.ReplaceAllString(s, ""))
+}
+
+// ParseSpelled is ParseDuration for a duration as people write it: "2 S", "30min", "1 hour and 30 minutes". It is
+// for input only, because the previous release reads a stored duration with ParseDuration.
+func ParseSpelled(s string) (time.Duration, error) {
 	var terms strings.Builder
-	for rest := agoMarks.ReplaceAllString(s, ""); rest != ""; {
+	for rest := strings.TrimSpace(s); rest != ""; {
 		m := spelledTerm.FindStringSubmatch(rest)
 		if m == nil {
 			return 0, errFormat
