@@ -186,6 +186,14 @@ func (m *Machine) AwaitServers(summary string, rows ...string) {
 	m.AwaitOutput("server ls", patterns...)
 }
 
+// HostPath returns where the caller finds a file whose absolute path one of the machine's processes has reported.
+func (m *Machine) HostPath(path string) string {
+	if m.Host == nil {
+		return path
+	}
+	return filepath.Join("/proc", m.Host.holder, "root", path)
+}
+
 // State returns what the server has saved in its directory.
 func (m *Machine) State() home.State {
 	m.t.Helper()

@@ -206,10 +206,10 @@ func peakMiB(t *testing.T, pid int) int {
 	return kib >> 10
 }
 
-// startSidecar starts a relay for the cluster shop, with the memory limit of the printed Kubernetes container.
-func (m *machine) startSidecar(printed redis.Options) (redis.Options, *testenv.Process) {
+// startSidecar starts a program's relay for the cluster shop, with the memory limit of the printed Kubernetes container.
+func (m *machine) startSidecar(program string, printed redis.Options) (redis.Options, *testenv.Process) {
 	local := redis.Options{Addr: testenv.FreeAddr(m.t), Username: printed.Username, Password: printed.Password}
-	c := cluster.Command(testenv.Redoubt(m.t), nil, "relay", "--nodes", printed.Addr, "--node-ca", tempFile(m.t, m.shop().CACertificate),
+	c := cluster.Command(program, nil, "relay", "--nodes", printed.Addr, "--node-ca", tempFile(m.t, m.shop().CACertificate),
 		"--listen", local.Addr, "--maxclients", "0")
 	c.Env = append(c.Env, "GOMEMLIMIT=179MiB")
 	sidecar := testenv.Start(m.t, c)
@@ -236,7 +236,7 @@ func testBusyCluster(t *testing.T, scale int) {
 	m := newMachine(t, "a", testenv.Redoubt(t))
 	m.Start(m.InitArgs(stores.StartVersityGW(t), append(longLease(t), "--memory", "4GiB")...)...).AwaitReady()
 	printed := *m.createShop("--node-memory", "1GiB", "--num-replicas-per-shard", "0").options
-	behindSidecar, sidecar := m.startSidecar(printed)
+	behindSidecar, sidecar := m.startSidecar(testenv.Redoubt(t), printed)
 
 	for _, endpoint := range []struct {
 		name            string

@@ -110,7 +110,12 @@ type application struct {
 
 func (m *machine) createShop(flags ...string) *application {
 	m.t.Helper()
-	out := m.Run(0, append([]string{"cluster", "create", "shop", "--wait"}, flags...)...)
+	return m.printedLogin(m.Run(0, append([]string{"cluster", "create", "shop", "--wait"}, flags...)...))
+}
+
+// printedLogin returns an application with the URL of shop that a command has printed.
+func (m *machine) printedLogin(out string) *application {
+	m.t.Helper()
 	options, err := redis.ParseURL(regexp.MustCompile(`rediss://\S+`).FindString(out))
 	must(m.t, err)
 	options.TLSConfig.RootCAs = x509.NewCertPool()

@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"testing"
@@ -40,9 +41,12 @@ func TestRollingUpgradeHoldsTheLevel(t *testing.T) {
 // previousLevel is the format level of the previous release.
 const previousLevel = 15
 
+// upgradedVersion is given to the current build, because both are "devel", and only a new version upgrades a cluster.
+const upgradedVersion = "v1.10.0"
+
 func upgradeAndRollBack(t *testing.T, build string, newestLevel int) {
 	step := steps(t)
-	const version = "v1.10.0" // both builds are "devel", and only a new version upgrades a cluster
+	const version = upgradedVersion
 	s3, previous, current := stores.StartVersityGW(t), testenv.Previous(t), testenv.WithVersion(t, build, t.TempDir(), version)
 	agentConfig, nodeConfig := filepath.Join(t.TempDir(), "agent.yaml"), filepath.Join(t.TempDir(), "node.yaml")
 	must(t, errors.Join(
@@ -56,7 +60,8 @@ func upgradeAndRollBack(t *testing.T, build string, newestLevel int) {
 	c.Start(join...)
 	voters := []string{"a voter ready", "b voter ready", "c voter ready"}
 	a.AwaitServers("Redundant", voters...)
-	w := startWriter(a, a.createShop())
+	w := &writer{t: t, app: a.createShop(), minNodes: 2}
+	w.start(a)
 	old := a.shop().EngineVersion
 
 	step("a server lacks the new package")
@@ -74,7 +79,7 @@ func upgradeAndRollBack(t *testing.T, build string, newestLevel int) {
 	first := interruptUpgrade(a, b, c)
 	first.Run(0, "cluster", "update", "shop", "--upgrade-policy", "pinned", "--wait") // while an older control plane leads
 	w.awaitWrites(a)
-	must(t, w.nodesRun(w.discover(a), old, previous))
+	must(t, w.nodesRun(a, w.discover(a), old, previous))
 
 	step("the repeated command upgrades the others")
 	printed := a.Run(0, "server", "upgrade")
@@ -87,7 +92,7 @@ func upgradeAndRollBack(t *testing.T, build string, newestLevel int) {
 	a.AwaitServers("Redundant", voters...)
 	w.awaitWrites(a)
 	a.AwaitOutput("cluster show shop", "pinned")
-	must(t, w.nodesRun(w.discover(a), old, previous))
+	must(t, w.nodesRun(a, w.discover(a), old, previous))
 
 	step("without its pin, the cluster follows, and keeps its level")
 	a.Run(0, "cluster", "update", "shop", "--upgrade-policy", "automatic")
@@ -157,40 +162,53 @@ func newSettings(t *testing.T, program string) (lines string) {
 	return lines
 }
 
-// writer adds consecutive numbers to a set, each once. After an error it tries the next node.
+// writer increments consecutive fields of a hash, each once. After an error it tries the next route.
 type writer struct {
-	t    *testing.T
-	app  *application
-	stop func()
+	t        *testing.T
+	app      *application
+	minNodes int             // that the shard must have
+	sidecars []redis.Options // without any, the writer connects to the nodes
+	stop     func()
 
 	mu      sync.Mutex
-	nodes   []spec.NodeStatus
-	primary spec.NodeStatus // that acknowledged last
-	acked   []any
+	routes  []redis.Options
+	primary redis.Options // the route that acknowledged last
+	acked   []string
 }
 
-func startWriter(m *machine, app *application) *writer {
-	ctx, cancel := context.WithCancel(m.t.Context())
+func (w *writer) start(m *machine) {
+	ctx, cancel := context.WithCancel(w.t.Context())
 	var running sync.WaitGroup
-	w := &writer{t: m.t, app: app, stop: func() { cancel(); running.Wait() }}
+	w.stop = func() { cancel(); running.Wait() }
+	w.routes = w.sidecars
 	w.discover(m)
 	running.Go(func() { w.run(ctx) })
-	m.t.Cleanup(w.stop)
-	return w
+	w.t.Cleanup(w.stop)
 }
 
-// discover updates the writer's list of nodes, which an upgrade replaces.
+// discover updates the writer's list of nodes, which an upgrade replaces. Sidecars do that themselves.
 func (w *writer) discover(m *machine) spec.ClusterStatus {
 	status := m.shop()
+	if len(w.sidecars) > 0 {
+		return status
+	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.nodes = status.Shards[0].Nodes
+	w.routes = nil
+	for _, n := range status.Shards[0].Nodes {
+		w.routes = append(w.routes, w.routeTo(n))
+	}
 	return status
 }
 
-func (w *writer) dial(n spec.NodeStatus) *redis.Client {
+func (w *writer) routeTo(n spec.NodeStatus) redis.Options {
 	o := *w.app.options
-	o.Addr, o.MaxRetries, o.DialerRetries, o.ReadTimeout = fmt.Sprint("127.0.0.1:", n.Endpoint.Port), -1, 1, patience
+	o.Addr = fmt.Sprint(n.Endpoint.Address, ":", n.Endpoint.Port)
+	return o
+}
+
+func dialWithoutRetries(o redis.Options) *redis.Client {
+	o.MaxRetries, o.DialerRetries, o.ReadTimeout = -1, 1, patience
 	return redis.NewClient(&o)
 }
 
@@ -198,25 +216,33 @@ func (w *writer) run(ctx context.Context) {
 	pace := time.Tick(10 * time.Millisecond)
 	for turn, number := 0, 0; ctx.Err() == nil; turn++ {
 		w.mu.Lock()
-		node := w.nodes[turn%len(w.nodes)]
+		route := w.routes[turn%len(w.routes)]
 		w.mu.Unlock()
-		db := w.dial(node)
+		db := dialWithoutRetries(route)
 		for range pace {
-			if number++; db.SAdd(ctx, "numbers", number).Err() != nil {
+			number++
+			field := strconv.Itoa(number)
+			if db.HIncrBy(ctx, "numbers", field, 1).Err() != nil {
 				break
 			}
 			w.mu.Lock()
-			w.primary, w.acked = node, append(w.acked, number)
+			w.primary, w.acked = route, append(w.acked, field)
 			w.mu.Unlock()
 		}
 		db.Close()
 	}
 }
 
-func (w *writer) count() int {
+// progress returns the acknowledged writes, and the route of the last.
+func (w *writer) progress() (acked []string, primary redis.Options) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return len(w.acked)
+	return w.acked, w.primary
+}
+
+func (w *writer) count() int {
+	acked, _ := w.progress()
+	return len(acked)
 }
 
 func (w *writer) awaitWrites(m *machine) {
@@ -238,7 +264,7 @@ func (w *writer) awaitNodes(m *machine, version, program string) {
 		status := w.discover(m)
 		err := fmt.Errorf("%+v", status)
 		if status.Status == spec.Available && !slices.ContainsFunc(status.Shards[0].Nodes, func(n spec.NodeStatus) bool { return n.Engine != version }) {
-			err = w.nodesRun(status, version, program) // after a cold start, the status is stale at first
+			err = w.nodesRun(m, status, version, program) // after a cold start, the status is stale at first
 		}
 		if err != nil {
 			time.Sleep(300 * time.Millisecond) // each attempt starts a program
@@ -250,20 +276,20 @@ func (w *writer) awaitNodes(m *machine, version, program string) {
 
 // nodesRun checks that each node's process is a copy of the program, reports its version, and is at the previous
 // release's level.
-func (w *writer) nodesRun(status spec.ClusterStatus, version, program string) error {
+func (w *writer) nodesRun(m *machine, status spec.ClusterStatus, version, program string) error {
 	want, err := os.ReadFile(program)
 	nodes := status.Shards[0].Nodes
-	if err != nil || len(nodes) < 2 {
-		return fmt.Errorf("the cluster needs a replica: %+v (%v)", nodes, err)
+	if err != nil || len(nodes) < w.minNodes {
+		return fmt.Errorf("the cluster needs %d nodes: %+v (%v)", w.minNodes, nodes, err)
 	}
 	for _, n := range nodes {
-		db := w.dial(n)
+		db := dialWithoutRetries(w.routeTo(n))
 		info := db.InfoMap(w.t.Context(), "server", "redoubt")
 		if err := errors.Join(info.Err(), db.Close()); err != nil {
 			return err
 		}
 		path := info.Item("Server", "executable")
-		if got, err := os.ReadFile(path); err != nil || !bytes.Equal(got, want) {
+		if got, err := os.ReadFile(m.HostPath(path)); err != nil || !bytes.Equal(got, want) {
 			return fmt.Errorf("node %s runs %s, which is not a copy of %s (%v)", n.Name, path, program, err)
 		}
 		if info.Item("Server", "redoubt_version") != version || info.Item("Redoubt", "level") != fmt.Sprint(previousLevel) {
@@ -273,20 +299,34 @@ func (w *writer) nodesRun(status spec.ClusterStatus, version, program string) er
 	return nil
 }
 
-// verify stops the writer, and checks that every acknowledged number is in the set.
+// verify stops the writer, and checks its writes.
 func (w *writer) verify() {
 	w.t.Helper()
 	w.stop()
-	db := w.dial(w.primary)
+	must(w.t, appliedOnce(w.t.Context(), w.primary, w.acked))
+	w.t.Logf("%d writes were acknowledged", len(w.acked))
+}
+
+// appliedOnce checks that a route leads to all of a writer's acknowledged writes, and that no write has run twice.
+func appliedOnce(ctx context.Context, route redis.Options, acked []string) error {
+	db := dialWithoutRetries(route)
 	defer db.Close()
-	// The node may have become a replica since, because primaries follow etcd's leader.
-	must(w.t, db.ReadOnly(w.t.Context()).Err())
-	present, err := db.SMIsMember(w.t.Context(), "numbers", w.acked...).Result()
-	must(w.t, err)
-	for i, number := range w.acked {
-		if !present[i] {
-			w.t.Errorf("acknowledged write %d is lost", number)
+	// The node may be in a standby, or have become a replica, because primaries follow etcd's leader.
+	if err := db.ReadOnly(ctx).Err(); err != nil {
+		return err
+	}
+	runs, err := db.HGetAll(ctx, "numbers").Result()
+	if err != nil {
+		return err
+	}
+	for field, count := range runs {
+		if count != "1" {
+			return fmt.Errorf("write %s has run %s times", field, count)
 		}
 	}
-	w.t.Logf("%d writes were acknowledged", len(w.acked))
+	lost := slices.DeleteFunc(slices.Clone(acked), func(field string) bool { return runs[field] != "" })
+	if len(lost) > 0 {
+		return fmt.Errorf("%d acknowledged writes are missing, from %s to %s", len(lost), lost[0], lost[len(lost)-1])
+	}
+	return nil
 }

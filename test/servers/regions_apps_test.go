@@ -64,13 +64,18 @@ func (a *application) awaitUsers(m *machine, want string) {
 	})
 }
 
-// isHiddenIn requires that no catalog in a mirror has the hash of the application's password.
-func (a *application) isHiddenIn(m *machine, s3 *stores.S3) {
+// catalogsIn returns the files of a mirror's catalogs, the oldest first.
+func (m *machine) catalogsIn(s3 *stores.S3) []string {
 	files, err := filepath.Glob(s3.ObjectPath("*/shop/mirror/catalog/*"))
 	if len(files) == 0 {
 		m.t.Fatalf("the mirror has no catalog: %v", err)
 	}
-	for _, file := range files {
+	return files
+}
+
+// isHiddenIn requires that no catalog in a mirror has the hash of the application's password.
+func (a *application) isHiddenIn(m *machine, s3 *stores.S3) {
+	for _, file := range m.catalogsIn(s3) {
 		if b, _ := os.ReadFile(file); bytes.Contains(b, fmt.Appendf(nil, "%x", sha256.Sum256([]byte(a.options.Password)))) {
 			m.t.Errorf("%s has the password's hash", file)
 		}

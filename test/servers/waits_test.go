@@ -89,7 +89,7 @@ func atEachEndpoint(t *testing.T, nodeMemory string, run func(*waiting)) {
 			options := *m.createShop("--node-memory", nodeMemory, "--num-replicas-per-shard", "0").options
 			relay := agent.RelayIn(m.Dir.Path(home.Agent)).PID()
 			if endpoint == "sidecar" {
-				local, sidecar := m.startSidecar(options)
+				local, sidecar := m.startSidecar(testenv.Redoubt(t), options)
 				options, relay = local, sidecar.PID()
 			}
 			w.crowd = crowd{t: t, options: options, scale: 1}
