@@ -203,8 +203,6 @@ func TestTrackingEqualsRedis(t *testing.T) {
 // Since Redis 7.2, a client is tracked for the keys that its script reads, not for those it declares.
 func TestTrackingInScriptsEqualsRedis(t *testing.T) {
 	n, redis := serve(t), testenv.Redis8.Start(t)
-	n.engine.Lock()
-	n.engine.Unlock()
 	for _, addr := range []string{n.addr, redis.Addr} {
 		commandtest.Dial(t, addr).Do("FUNCTION", "LOAD", `#!lua name=l
 			redis.register_function{function_name='f', callback=function(_, a) return redis.call('get', a[1]) end, flags={'no-writes'}}`)
