@@ -13,7 +13,6 @@ import (
 
 	"github.com/redoubtdb/redoubt/data/keyspace"
 	"github.com/redoubtdb/redoubt/internal/slot"
-	"github.com/redoubtdb/redoubt/node/search"
 	"github.com/redoubtdb/redoubt/relay/cluster"
 	"github.com/redoubtdb/redoubt/test/bubble"
 )
