@@ -13,7 +13,7 @@ var features = []feature{
 		name: "connections and relays",
 		sources: `node/server/ node/flow/ relay/ internal/net/ node/pubsub/ node/auth/ data/acl/
 			internal/resp/ control/relay/ data/replyset/`,
-		tests: `test/clients/|relay|connections|login|endpoint|FloatingIP|servers/waits_`,
+		tests: `test/clients/|relay|connections|login|endpoint|FloatingIP|servers/waits_|TestIdleAndStarts`,
 	},
 	{
 		name:    "commands and data types",
@@ -57,7 +57,7 @@ var features = []feature{
 	},
 	{
 		name: "import",
-		sources: `jobs/importer/ control/imports/ node/engine/bulk/ node/*/import.go data/leftout/ data/sourceindex/
+		sources: `jobs/importer/ control/imports/ node/engine/bulk/ data/*/import.go relay/observer/import.go data/leftout/ data/sourceindex/
 			cmd/cli/importcmd/`,
 		tests: `import|roundtrip|ClusterAndMigration`,
 	},
