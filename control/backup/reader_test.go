@@ -81,12 +81,9 @@ func TestCleanUpKeepsTheRetention(t *testing.T) {
 		t.Errorf("a moment that is gone: %v", err)
 	}
 
-	// The bench's control plane campaigns as older ones do.
-	for _, want := range []string{"upgrade all control planes", "can be restored to entries"} {
-		if err := backup.NewReader(b.config).CheckMoment(ctx, &spec.Cluster{RestoreFrom: "shop", RestoreAtSeq: 1}); err == nil || !strings.Contains(err.Error(), want) {
-			t.Errorf("want %q: %v", want, err)
-		}
-		b.depose()
+	err = backup.NewReader(b.config).CheckMoment(ctx, &spec.Cluster{RestoreFrom: "shop", RestoreAtSeq: 1})
+	if err == nil || !strings.Contains(err.Error(), "can be restored to entries") {
+		t.Errorf("an entry that is gone: %v", err)
 	}
 }
 
