@@ -9,11 +9,14 @@ import (
 
 	"github.com/redoubtdb/redoubt/control/placement"
 	"github.com/redoubtdb/redoubt/control/spec"
+	"github.com/redoubtdb/redoubt/internal/etcd/etcdkeys"
 	"github.com/redoubtdb/redoubt/internal/text/bytesize"
 )
 
 const (
 	followParameter = "follow-etcd-leader"
+	// onByDefault is the stored value of a parameter that no resource sets. Nodes read only "value".
+	onByDefault = `{"default":true,"value":"yes"}`
 	// followersEvery is how often all clusters are read, to share out the hosts' cores.
 	followersEvery = 10 * time.Second
 )
@@ -44,11 +47,12 @@ func asFollower(c *Cluster, group map[string]string) (placement.Follower, bool) 
 	return f, c.Spec.DefaultsVersion >= spec.DefaultsV2 && c.Spec.ClusterMode != spec.ModeEnabled
 }
 
-// withDefaults adds a cluster's defaults to its parameters.
-func (d *Driver) withDefaults(ctx context.Context, c *Cluster, group map[string]string) (map[string]string, error) {
+// defaults returns the settings that a cluster gets unless its parameters have them. They depend on this region's hosts,
+// so another region does not inherit them.
+func (d *Driver) defaults(ctx context.Context, c *Cluster, group map[string]string) (Settings, error) {
 	self, wants := asFollower(c, group)
 	if !wants || self.Explicit {
-		return group, nil
+		return nil, nil
 	}
 	f := &d.followers
 	if err := f.turn.take(ctx); err != nil {
@@ -61,11 +65,17 @@ func (d *Driver) withDefaults(ctx context.Context, c *Cluster, group map[string]
 		}
 	}
 	if !placement.MayFollow(self, f.all, f.cores) {
-		return group, nil
+		return nil, nil
 	}
-	all := map[string]string{followParameter: "yes"}
-	maps.Copy(all, group)
-	return all, nil
+	return Settings{etcdkeys.Parameters + followParameter: onByDefault}, nil
+}
+
+// chosen returns the stored value of a setting, or "" if only a default sets it.
+func chosen(value string) string {
+	if value == onByDefault {
+		return ""
+	}
+	return value
 }
 
 // followers caches the arguments of placement.MayFollow, which every cluster's pass needs.

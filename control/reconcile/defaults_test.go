@@ -70,8 +70,29 @@ func TestDefaultsFollowEtcdLeader(t *testing.T) {
 		c := &Cluster{Name: k.Name, Spec: k.Cluster, Status: spec.ClusterStatus{Shards: []spec.ShardStatus{{Nodes: []spec.NodeStatus{{Host: "host"}}}}}}
 		store.all[c.Name] = c
 		group, _ := store.Parameters(t.Context(), k.ParameterGroupName)
-		if got, err := d.withDefaults(t.Context(), c, group.Values); err != nil || got[followParameter] != k.want {
+		defaults, err := d.defaults(t.Context(), c, group.Values)
+		if got := spec.Overlay(defaults.Parameters(), group.Values); err != nil || got[followParameter] != k.want {
 			t.Errorf("%s: %v, %v", c.Name, got, err)
+		}
+	}
+}
+
+func TestDefaultsAreNotInherited(t *testing.T) {
+	const key = "parameters/" + followParameter
+	set := func(value string) string { return project(Access{}, map[string]string{followParameter: value})[key] }
+	for name, c := range map[string]struct {
+		local, actual string
+		want          Settings
+	}{
+		"a default there":          {"", onByDefault, nil},
+		"turned on there":          {"", set("yes"), Settings{key: set("yes")}},
+		"turned off there":         {"", set("no"), Settings{key: set("no")}},
+		"a default there, and off": {set("no"), onByDefault, Settings{key: ""}},
+	} {
+		local, actual := Settings{key: c.local}, Settings{key: c.actual}
+		standby := Inheritance{Following: true, Local: local}
+		if got := standby.Overrides(1, local, actual); !maps.Equal(got, c.want) {
+			t.Errorf("%s: the promoted cluster inherits %v, want %v", name, got, c.want)
 		}
 	}
 }

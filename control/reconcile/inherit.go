@@ -100,13 +100,13 @@ func setOf(key string) string {
 	return settingACL
 }
 
-// differing returns the actual value of each setting that is not the local one.
+// differing returns the actual value of each setting that is not the local one. A default counts as no value.
 func differing(local, actual map[string]string) map[string]string {
 	values := map[string]string{}
 	for _, side := range []map[string]string{local, actual} {
 		for key := range side {
-			if local[key] != actual[key] && key != settingACL && key != settingGroup {
-				values[key] = actual[key]
+			if value := chosen(actual[key]); chosen(local[key]) != value && key != settingACL && key != settingGroup {
+				values[key] = value
 			}
 		}
 	}

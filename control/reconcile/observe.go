@@ -16,6 +16,7 @@ import (
 type observed struct {
 	Input
 	parameters map[string]string
+	defaults   Settings
 }
 
 // observe reads a cluster's state, and publishes its users and parameters.
@@ -45,7 +46,8 @@ func (d *Driver) observe(ctx context.Context, c *Cluster) (observed, error) {
 	if err != nil {
 		return in, err
 	}
-	if in.parameters, err = d.withDefaults(ctx, c, spec.Overlay(group.Values, c.Spec.Parameters)); err != nil {
+	in.parameters = spec.Overlay(group.Values, c.Spec.Parameters)
+	if in.defaults, err = d.defaults(ctx, c, in.parameters); err != nil {
 		return in, err
 	}
 	access, err := d.cfg.Store.Access(ctx, c.Spec.ACLName)

@@ -21,6 +21,7 @@ import (
 //	users/<name>       {"rules": "on ~app:* +@read", "oidc": <idtoken.Trust>}
 //	acls/<name>        {"user_names": ["alice", "bob"]}
 //	parameters/<name>  {"value": "64"}
+//	parameters/<name>  {"default": true, "value": "yes"}, which Driver.defaults adds
 func project(a Access, parameters map[string]string) map[string]string {
 	keys := map[string]string{}
 	names := []string{}

@@ -100,7 +100,7 @@ func (d *Driver) publish(ctx context.Context, in *observed, access Access) (err 
 		}
 	}
 	if !ok || !inherits {
-		return d.cfg.Shards.Project(ctx, c.Name, local)
+		return d.cfg.Shards.Project(ctx, c.Name, spec.Overlay(in.defaults, local))
 	}
 	heir = heir.While(r.Unchanged)
 	was, actual, err := heir.Inherited(ctx, c.Name)
@@ -130,7 +130,7 @@ func (d *Driver) publish(ctx context.Context, in *observed, access Access) (err 
 		return err
 	}
 	maps.DeleteFunc(effective, func(key, _ string) bool { return !strings.Contains(key, "/") })
-	return heir.Project(ctx, c.Name, effective)
+	return heir.Project(ctx, c.Name, spec.Overlay(in.defaults, effective))
 }
 
 // adopt takes the parameters and the number of shards from the settings that are in effect.
