@@ -94,6 +94,10 @@ func TestBrokenVariantsAreFound(t *testing.T) {
 	}
 }
 
+// brokenLaps is long, because a queue with few clients runs empty now and then, which serves even the last in an unfair
+// order. Whether a client starves within totalLaps therefore depends on the scheduler.
+const brokenLaps = 16 * totalLaps
+
 // Each property of a wait has a variant, which must be found at every gate where it makes a difference.
 func TestBrokenWaitsAreFound(t *testing.T) {
 	for _, c := range []struct {
@@ -125,7 +129,7 @@ func TestBrokenWaitsAreFound(t *testing.T) {
 		}
 		t.Run(path.Join(string(broken.UnfairGate), "busy", r.name), func(t *testing.T) {
 			defer broken.Use(broken.UnfairGate)()
-			wantFound(t, r.stage(t))
+			wantFound(t, r.stage(t, brokenLaps))
 		})
 	}
 }

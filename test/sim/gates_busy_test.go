@@ -121,23 +121,23 @@ func rushes() []rush {
 func TestBusyGatesServeEveryClient(t *testing.T) {
 	for _, r := range rushes() {
 		t.Run(r.name, func(t *testing.T) {
-			if err := r.stage(t); err != nil {
+			if err := r.stage(t, totalLaps); err != nil {
 				t.Error(err)
 			}
 		})
 	}
 }
 
-func (r rush) stage(t *testing.T) (damage error) {
+func (r rush) stage(t *testing.T, length float64) (damage error) {
 	return stageGate(t, gate{configure: func(c *node.Config) {
 		for _, configure := range r.configure {
 			configure(c)
 		}
-	}}, r.run)
+	}}, func(s *gateScene) error { return r.run(s, length) })
 }
 
-// run lets the crowds do totalLaps. Any turn of any client that takes more than mostLaps is damage.
-func (r rush) run(s *gateScene) (damage error) {
+// run lets the crowds do length laps. Any turn of any client that takes more than mostLaps is damage, and ends the run.
+func (r rush) run(s *gateScene, length float64) (damage error) {
 	large, job := strings.Repeat("x", 400<<10), strings.Repeat("x", largeJob)
 	s.must(
 		"SET small x", request("SET", "large", large), request("HSET", "hash", "field", large), request("RPUSH", "ring", large),
@@ -175,23 +175,28 @@ func (r rush) run(s *gateScene) (damage error) {
 			running.Go(func() { client.run(ctx) })
 		}
 	}
-	for began := time.Now(); laps() < totalLaps && time.Since(began).Seconds() < secondsPerLap*(laps()+1); {
+	starves := func(c *regular) bool { return c.longestTurn() > mostLaps }
+	for began := time.Now(); laps() < length && !slices.ContainsFunc(clients, starves); {
+		if time.Since(began).Seconds() >= secondsPerLap*(laps()+1) {
+			damage = fmt.Errorf("the crowds have done only %.1f laps", laps())
+			break
+		}
 		time.Sleep(moment)
 	}
 	stop()
 	running.Wait()
 
-	if laps() < totalLaps {
-		damage = fmt.Errorf("the crowds have done only %.1f laps", laps())
-	}
+	var longest float64
 	for _, c := range clients {
 		if c.err != nil {
 			damage = errors.Join(damage, fmt.Errorf("%s: %w", c.name, c.err))
 		}
-		if c.longest > mostLaps {
-			damage = errors.Join(damage, fmt.Errorf("%s: a turn took %.1f laps", c.name, c.longest))
+		if starves(c) {
+			damage = errors.Join(damage, fmt.Errorf("%s: a turn took %.1f laps", c.name, c.longestTurn()))
 		}
+		longest = max(longest, c.longestTurn())
 	}
+	s.t.Logf("the longest turn took %.1f of %.1f laps", longest, laps())
 	if waits := s.waits(); damage == nil && waits < totalLaps {
 		s.t.Errorf("the gate was not busy: commands have waited %d times", waits)
 	}
@@ -206,17 +211,45 @@ type regular struct {
 	rand  *rand.Rand
 	laps  func() float64
 	turns *atomic.Int64 // of its crowd
+	err   error
 
+	mu      sync.Mutex
+	waiting bool    // in a turn
 	began   float64 // the lap in which its present turn did
-	longest float64 // of its turns, in laps
-	err     error
+	longest float64 // of its finished turns, in laps
 }
 
-// run takes turns until ctx ends. The last turn counts although it is unfinished.
+// longestTurn is in laps. The present turn counts although it is unfinished.
+func (c *regular) longestTurn() float64 {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.waiting {
+		return max(c.longest, c.laps()-c.began)
+	}
+	return c.longest
+}
+
+// beginTurn does nothing for a client that has reconnected in the middle of one.
+func (c *regular) beginTurn() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if !c.waiting {
+		c.waiting, c.began = true, c.laps()
+	}
+}
+
+func (c *regular) endTurn() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.waiting, c.longest = false, max(c.longest, c.laps()-c.began)
+	c.turns.Add(1)
+}
+
+// run takes turns until ctx ends.
 func (c *regular) run(ctx context.Context) {
 	for ctx.Err() == nil {
+		c.beginTurn()
 		err := c.visit(ctx)
-		c.longest = max(c.longest, c.laps()-c.began)
 		if ctx.Err() == nil && !errors.Is(err, os.ErrDeadlineExceeded) {
 			c.err = err
 			return
@@ -243,15 +276,14 @@ func (c *regular) visit(ctx context.Context) error {
 				return err
 			}
 		}
-		c.longest = max(c.longest, c.laps()-c.began)
-		c.turns.Add(1)
+		c.endTurn()
 
 		pause := c.pause
 		if c.clients == 0 {
 			pause = 4 * moment // one that never waits must not become a crowd
 		}
 		time.Sleep(time.Duration(c.rand.Int64N(int64(pause) + 1)))
-		c.began = c.laps()
+		c.beginTurn()
 	}
 }
 
