@@ -109,7 +109,7 @@ func testProgramJobs(jobs []job) []job {
 func (j job) programCommand() []string {
 	program, _ := filepath.Rel(j.pkg, j.program) // both are relative to the module
 	return []string{
-		"go", "-C", j.pkg, "tool", "test2json", program,
+		"go", "-C", j.pkg, "tool", "test2json", "-t", program,
 		"-test.v=test2json", "-test.paniconexit0", "-test.timeout=" + longTimeout, "-test.run=" + j.run,
 	}
 }
