@@ -112,6 +112,7 @@ func userData(t *testing.T, instance map[string]any) string {
 
 // TestServersExampleInTokyo corrects the zones after an incomplete apply, and then loses a volume.
 func TestServersExampleInTokyo(t *testing.T) {
+	testenv.Exhaustive(t)
 	t.Parallel()
 	const folder, module = "examples/aws-servers", "module.redoubt."
 	b := newBenchInTokyo(t)
@@ -247,7 +248,7 @@ func TestServersRefuseUnknownFixedInputs(t *testing.T) {
 }
 
 func TestUpgradeOfServersDestroysNothing(t *testing.T) {
-	testenv.Extended(t) // a shallow clone lacks the earlier commit
+	testenv.Exhaustive(t) // a shallow clone lacks the earlier commit
 	t.Parallel()
 	const folder, earlier = "probe", "a8fce822"
 	b := newBenchInTokyo(t)

@@ -107,6 +107,7 @@ func TestCrashesAreInvisibleToCounters(t *testing.T) {
 
 // Behind a relay, frameworks with default settings and a backlog lose no job, and no worker exits.
 func TestCrashesAreInvisibleToJobs(t *testing.T) {
+	testenv.Exhaustive(t)
 	c, port := startRelayed(t)
 	dir := t.TempDir()
 	s := jobSettings{

@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/redoubtdb/redoubt/test/keytest"
+	"github.com/redoubtdb/redoubt/test/testenv"
 )
 
 var promote = []string{"promote", "--allow-data-loss", "--yes"}
@@ -60,6 +61,7 @@ func TestPromotionOfAShardedCluster(t *testing.T) {
 }
 
 func TestPromotionWhileThePrimaryIsDown(t *testing.T) {
+	testenv.Exhaustive(t)
 	a, b := startPairByURL(t, "1", "--encryption-key", keytest.File(t))
 	l := startLoad(t, &a.region, &b.region)
 	l.awaitWrites(&a.region)

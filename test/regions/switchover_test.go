@@ -28,6 +28,7 @@ func TestTenSwitchovers(t *testing.T) {
 }
 
 func TestInterruptedSwitchovers(t *testing.T) {
+	testenv.Exhaustive(t)
 	a, b := startPair(t, "0", "--shards", "2")
 	l := startLoad(t, &a.region, &b.region)
 	l.awaitWrites(&a.region)

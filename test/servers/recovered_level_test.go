@@ -14,6 +14,7 @@ import (
 
 // The log of a cluster that nobody has written to does not show its level.
 func TestRecoveryKeepsTheLevelOfAnEmptyCluster(t *testing.T) {
+	testenv.Exhaustive(t)
 	step := steps(t)
 	a := newMachine(t, "a", testenv.Redoubt(t))
 	a.Start(a.InitArgs(stores.StartVersityGW(t))...).AwaitReady()

@@ -64,6 +64,7 @@ func (m *machine) awaitThreeVoters() {
 }
 
 func TestOldCopiesRejoin(t *testing.T) {
+	testenv.Exhaustive(t)
 	step := steps(t)
 	s3, program := stores.StartVersityGW(t), testenv.Redoubt(t)
 	a, b, c := newMachine(t, "a", program), newMachine(t, "b", program), newMachine(t, "c", program)

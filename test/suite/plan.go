@@ -20,7 +20,14 @@ var requiredSections = []struct{ page, heading string }{
 // serverTestsWithLargeValues spend their time on copying, which the race detector tracks byte by byte.
 const serverTestsWithLargeValues = "TestWholePipelineBeforeTheFirstReply|TestCost.*|TestWorkersWaitAndLoseNoJob|TestEvictionOfWhoHoldsMost|" +
 	"Test(Relayed)?MessageCountsOnce|TestAcceptedValuesCanBeRead|TestIdleClientsGiveBack|TestStoredValuesAreLoggedByReference|" +
-	"TestLargeRepliesDisplaceOnlyTheOldestLargeOnes|Test(Stored|Replayed)RepliesAreFreed|TestValuesOfAnySizePassARelayIntact"
+	"TestLargeRepliesDisplaceOnlyTheOldestLargeOnes|Test(Stored|Replayed)RepliesAreFreed|TestValuesOfAnySizePassARelayIntact|" +
+	"TestUploadsTakeTurns|TestPipelineIsSentBeforeItIsRead|TestStrangersAreCut|TestReferencesResolveOnARunningReplica|" +
+	"TestPausedWorkersLoseNoJobAndStopNoReader|TestLimitsCloseOnlyTheStuckStream|TestStuckStreamsDelayNoOthers|" +
+	"TestWriteWithTooLargeAReplyChangesNothing|TestUnreadRepliesKeepTheirBuffers|TestResumedWatchFailsOnlyAfterAChange"
+
+// testsWithLargeSegments do the same in s3segments. TestTermEndsDuringAnUploadInParts keeps the race detector.
+const testsWithLargeSegments = "TestSealerKeepsUpWithADistantBucket|TestMultipart.*|TestConflictBeginsANewUpload|" +
+	"TestForgottenUploadBeginsAgain|Test.*GrownSegment.*"
 
 // plan has the exceptions to the default, which is to run a package's tests with the race detector.
 // Each queue starts its jobs in this order, so the slowest come first.
@@ -60,6 +67,7 @@ var plan = []rule{
 	{pkg: "snapshot", tests: "TestRandomMoments", raceLater: true},
 	{pkg: "node", tests: "TestRelayedSubscribersMissNothingOfAnyShard", raceLater: true},
 	{pkg: "node/server", tests: serverTestsWithLargeValues, raceLater: true},
+	{pkg: "s3segments", tests: testsWithLargeSegments, raceLater: true},
 
 	// The slowest of the default.
 	{pkg: "node"},

@@ -9,6 +9,7 @@ import (
 
 // TestHostile is a short campaign; `make hostile` is a long one.
 func TestHostile(t *testing.T) {
+	testenv.Exhaustive(t)
 	runCampaign(t.Context(), t, testenv.Redoubt(t), 15*time.Second, testenv.Seed(t, 1))
 }
 
