@@ -248,7 +248,7 @@ func TestServersRefuseUnknownFixedInputs(t *testing.T) {
 }
 
 func TestUpgradeOfServersDestroysNothing(t *testing.T) {
-	testenv.Exhaustive(t) // a shallow clone lacks the earlier commit
+	testenv.Extended(t) // a shallow clone lacks the earlier commit
 	t.Parallel()
 	const folder, earlier = "probe", "a8fce822"
 	b := newBenchInTokyo(t)

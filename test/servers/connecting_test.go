@@ -16,7 +16,6 @@ import (
 
 // TestConnectingGuide follows the guide, and runs each printed program and unit against clusters with TLS and a login.
 func TestConnectingGuide(t *testing.T) {
-	testenv.Exhaustive(t)
 	step := steps(t)
 	program := isolate(t)
 	if program == "" {

@@ -73,8 +73,8 @@ var features = []feature{
 	},
 	{
 		name:    "the guides",
-		sources: `docs/guides/ docs/getting-started/connecting.md control/snippet/`,
-		tests:   `TestGuide|TestConnectingGuide`,
+		sources: `docs/guides/`,
+		tests:   `TestGuide`,
 	},
 	{
 		name: "redoubt server",
